@@ -22,7 +22,6 @@ from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.domain.term_calendar import InvalidDates, requested_times
 from projections.rooms.history.store import DENIED, RequestHistory
-from projections.rooms.planning.matching.unstated_fields import is_exam
 from projections.rooms.planning.preview import ImportedRequest
 from projections.rooms.planning.row_dates import remaining_meetings
 from projections.rooms.queries.placements import PlacedSection, PlacementQuery
@@ -220,7 +219,7 @@ class TermRequests:
     def _has_kept_dates(self, row: ImportedRequest, request: TermRequest) -> bool:
         """Return whether a request is for a row's hours, in weeks that the row's list has no column for."""
         requirements, origin = row.requirements, request.origin
-        if origin is None or is_exam(origin) or requirements.weeks or row.has_stated_field("dates"):
+        if origin is None or _is_exam(origin) or requirements.weeks or row.has_stated_field("dates"):
             return False
         has_own_request = any(_has_same_times(row, candidate) for candidate in self._candidate_requests(row))
         return bool(requirements.hours) and requirements.hours == origin.times.hours and not has_own_request
@@ -326,3 +325,7 @@ def _is_same_activity(first: Requirements, other: Requirements) -> bool:
     """Return whether both are weekly classes, or both are exams or other short events."""
     is_short = [0 < requirements.weeks.bit_count() <= EXAM_WEEKS_MAX for requirements in (first, other)]
     return bool(first.hours and other.hours) and is_short[0] == is_short[1]
+
+
+def _is_exam(origin: Origin) -> bool:
+    return 0 < origin.times.weeks.bit_count() <= 3 and not origin.is_beside_classes and "weeks" not in origin.meanings

@@ -16,6 +16,7 @@ from ops.services.imports.import_results import ImportReport, RowKind
 from ops.services.imports.section_list_parser import ParsedList, Section
 from ops.services.json_types import Receipt, to_api_receipt
 from ops.text.amendments import summarize_meetings
+from ops.text.list_kinds import other_list_notes
 from ops.text.translations import get_translations
 from projections.rooms.commands import CANCELED
 from projections.rooms.domain.dated_times import DatedTimes
@@ -91,7 +92,7 @@ class ImportResult(msgspec.Struct):
     changes: Annotated[dict[str, int], Meta(description="The number of rows with each `change`, and of missing ones.")]
     import_id: Annotated[str | None, Meta(description="The id to undo it with; null if it sent nothing.")] = None
     warning: Annotated[str | None, Meta(description="Set if the list seems cut short, or for another term.")] = None
-    notes: Annotated[list[str], Meta(description="How a file was read, including warnings and skipped rows.")] = []
+    notes: Annotated[list[str], Meta(description="How the list was read, including warnings and skipped rows.")] = []
     missing_members: list[MissingMember] = []
 
 
@@ -116,6 +117,7 @@ def build_import_result(
         results = [*report.rows, *report.unreadable_rows]
         row_ids = [*(each.row_id or None for each in parsed_file.requests), *(None for _ in report.unreadable_rows)]
         notes = list(map(str, (*parsed_file.notes, *parsed_file.answer_notes)))
+    notes += other_list_notes(preview, get_translations("en"))
     for index, result in enumerate(results):
         receipt = result.result.receipt if isinstance(result.result, Res) else None
         receipt = receipt or receipts.get(result.transaction_id or "")

@@ -124,6 +124,8 @@ class ImportPreview:
             missing=list(map(preparer.describe_unpaired, comparison.missing)),
             unlisted=list(map(preparer.describe_unpaired, comparison.unlisted)),
             unclear=[(key, preparer.describe_unpaired(booking)) for key, booking in comparison.unclear],
+            held_back=list(map(preparer.describe_unpaired, comparison.held_back)),
+            stored_as_classes=comparison.stored_as_classes,
             seq=self._seq,
             continuable=context.history.continuable,
         )

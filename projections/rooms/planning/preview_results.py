@@ -183,6 +183,7 @@ class UnlistedMember(NamedTuple):
         ("steps", "missing_members"),
         ("crowded_count",),
         ("listed_crowded_count",),
+        ("held_back", "stored_as_classes"),
     ],
 )
 class ListPreview(NamedTuple):
@@ -209,6 +210,7 @@ class ListPreview(NamedTuple):
     missing_members: The sections that have left cross-listed classes.
     crowded_count: With `move`, the number of the term's bookings that still have a room with too few seats.
     listed_crowded_count: The number of such bookings in this list, with or without `move`.
+    held_back, stored_as_classes: What concerns the faculty's other list, of classes or exams; see `ListComparison`.
     """
 
     rows: Sequence[PreviewRow]
@@ -235,6 +237,8 @@ class ListPreview(NamedTuple):
     missing_members: Sequence[UnlistedMember] = ()
     crowded_count: int = 0
     listed_crowded_count: int = 0
+    held_back: Sequence[UnpairedBooking] = ()
+    stored_as_classes: Sequence[int] = ()
 
     @property
     def is_term_over(self) -> bool:

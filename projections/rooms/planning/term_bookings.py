@@ -16,6 +16,7 @@ from projections.rooms.domain.requirements import Requirements, display_name, sh
 from projections.rooms.domain.term_calendar import Occurrence, times_within_term
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
 from projections.rooms.domain.tuple_compatibility import added_fields
+from projections.rooms.planning.booking_kinds import is_exam_booking
 from projections.rooms.planning.import_ids import TransactionIds, derive_next_id
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.row_dates import is_short_event
@@ -123,9 +124,19 @@ class TermBooking:
         return bool(self.outcome.released_seq) or self.outcome.fit.is_cancelled
 
     @property
+    def is_exam(self) -> bool:
+        """Whether it belongs to a list of exams, and not to one of classes."""
+        return is_exam_booking(self.origin, self.request.requirements)
+
+    @property
+    def is_short(self) -> bool:
+        """Whether it is a short event, or an exam that has gained a few dates."""
+        return is_short_event(self.origin.times) or self.is_exam
+
+    @property
     def was_weekly(self) -> bool:
         """Whether it is a weekly class, or was one until its row came to have only a few weeks."""
-        if not is_short_event(self.origin.times):
+        if not self.is_short:
             return True
         return self.origin.is_beside_classes and not is_short_event(self.request.requirements)
 

@@ -77,6 +77,7 @@ from ops.services.logged_settings import current_configuration
 from ops.services.plans import Actor
 from ops.text.formatting import format_count, printable_text
 from ops.text.import_plans import section_name, unrelated_list_warning
+from ops.text.list_kinds import other_list_notes
 from ops.text.output_formats import JSON
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import get_translations
@@ -158,6 +159,8 @@ def import_request_file(
         print_errors_to_stderr(parsed_file)
         if options.show_all:  # existing scripts expect only requests
             print_json_unclear_rows(ImportReport(parsed_file, preview, _SAY))
+    for note in other_list_notes(preview, _SAY) if preview else ():
+        echo(f"note: {printable_text(note)}", err=True)
     print_answer_notes(parsed_file)
     new_faculties.print_offer()
     if file_error := find_file_error(parsed_file, is_unattended=assume_yes):

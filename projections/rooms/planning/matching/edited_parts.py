@@ -84,12 +84,12 @@ class EditedParts:
     def _add(self, booking: TermBooking, row: ListRow | None, new_sections: Sequence[Section] = ()) -> None:
         if booking.is_active and booking.has_origin and booking.outcome.now is not None:
             for section in (*sections_of(booking), *new_sections):
-                self._parts[section, room_kind(booking), is_exam(booking.origin)][booking] = row
+                self._parts[section, room_kind(booking), is_exam(booking)][booking] = row
 
     def _other_parts(self, row: ListRow) -> dict[TermBooking, ListRow | None]:
         parts: dict[TermBooking, ListRow | None] = {}
         for section in sections_of(row) if self._parts else ():
-            parts |= self._parts.get((section, room_kind(row), is_exam(row.origin)), {})
+            parts |= self._parts.get((section, room_kind(row), is_exam(row)), {})
         comparison = self._compared[row.index]
         for own in filter(None, (comparison.booking, *comparison.former)):
             parts.pop(own, None)

@@ -15,11 +15,13 @@ from projections.rooms.planning.import_options import ImportOptions, ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.matching.comparison_results import Conflict as Conflict
 from projections.rooms.planning.matching.comparison_results import RowComparison as RowComparison
+from projections.rooms.planning.matching.continued_bookings import ListedMeetings
 from projections.rooms.planning.matching.cross_listed_rows import row_of_booking, without_members
 from projections.rooms.planning.matching.edited_parts import EditedParts
-from projections.rooms.planning.matching.ending_classes import EndingClasses
 from projections.rooms.planning.matching.exchanges import ExchangeFinder
+from projections.rooms.planning.matching.last_meetings import pair_last_rows
 from projections.rooms.planning.matching.list_coverage import ListCoverage
+from projections.rooms.planning.matching.list_kinds import ListKind
 from projections.rooms.planning.matching.meeting_edits import MeetingEdits
 from projections.rooms.planning.matching.moved_meetings import MovedMeetingMatcher
 from projections.rooms.planning.matching.regrouping import Exchange, Section, sections_of
@@ -29,9 +31,7 @@ from projections.rooms.planning.matching.row_identity import RowIds
 from projections.rooms.planning.matching.row_merger import RowMerger
 from projections.rooms.planning.matching.row_pairing import ListRow, RowPairing
 from projections.rooms.planning.matching.section_spelling import with_known_spellings
-from projections.rooms.planning.matching.unstated_fields import is_exam
 from projections.rooms.planning.matching.untimed_rows import pair_reinterpreted_rows, untimed_keys, untimed_request
-from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.term_bookings import (
     Outcomes,
     SupersededAllocation,
@@ -50,6 +50,8 @@ class ListComparison:
     - `rows`: one comparison for each request, in order
     - `missing`: the requests that this list made and that no row stands for any more
     - `unlisted`: other bookings of the list's faculties that no row names, such as those made by hand
+    - `held_back`: the bookings that stay only because they may belong to the faculty's other list, of classes or exams
+    - `stored_as_classes`: the indexes of the rows whose bookings the faculty's list of classes would report as missing
     - `unclear`: each entry of `ListContext.unclear` with each booking that its row may stand for
     - `missing_members`: by cross-listed class, the sections that have left the list while others stay
     - `remainders`: the new requests of such classes if only other faculties' members stay. They continue `rows`
@@ -83,9 +85,12 @@ class ListComparison:
             corrects_rounding=bool(options.replaces) and not options.by_faculty,
             is_activated=state.directory.is_active,
         )
+        self._meetings = ListedMeetings(term.calendar, options.since)
         self.rows: list[RowComparison] = []
         self.missing: list[TermBooking] = []
         self.unlisted: list[TermBooking] = []
+        self.held_back: list[TermBooking] = []
+        self.stored_as_classes: list[int] = []
         self.unclear: list[tuple[tuple[int | None, str], TermBooking]] = []
         self.missing_members: dict[TermBooking, list[Section]] = {}
         self.remainders: list[RowComparison] = []
@@ -126,9 +131,10 @@ class ListComparison:
         for row in rows:
             if row.origin.rooms_kept and row.index < len(requests):
                 self._add_optional_changes(row, compared[row.index])
-        for index, first in joined.items():
-            compared[index] = RowComparison(requests[index], first.booking, same_as=first.index)
+        for index, (first, booking) in joined.items():
+            compared[index] = RowComparison(requests[index], booking, same_as=first.index)
 
+        self.stored_as_classes = [row.index for row in rows if self._is_stored_as_class(row, compared[row.index])]
         self.rows = [compared[index] for index in range(len(requests))]
         self.remainders = [compared[row.index] for row in remainders]
 
@@ -146,15 +152,17 @@ class ListComparison:
 
     def _pair_rows(
         self, requests: Sequence[ImportedRequest], bookings: Sequence[TermBooking], exported: Collection[int]
-    ) -> tuple[list[ListRow], dict[int, ListRow]]:
-        """Return the rows with meeting times, with their bookings, and `EndingClasses.joined`."""
+    ) -> tuple[list[ListRow], dict[int, tuple[ListRow, TermBooking]]]:
+        """Return the rows with meeting times, with their bookings, and those that have joined another row."""
         options = self._options
         rows = list(self._build_list_rows(requests))
         self._has_no_timed_rows = bool(requests) and not rows
-        self._coverage = ListCoverage(requests, rows, self._context)
+        self._coverage = ListCoverage(requests, self._context)
+        is_class_export = any(row.index in exported and not row.is_short for row in rows)
         rows = [row for row in rows if row.index not in exported]
-        self._has_weekly_rows = not all(is_short_event(row.origin.times) for row in rows)
-        joined = self._pair_ending_classes(rows, bookings)
+        self._kind = self._find_list_kind(rows, bookings, is_class_export=is_class_export)
+        self._kind.mark_rows()
+        joined = self._pair_last_rows()
         rows = [row for row in rows if row.index not in joined]
         self._pairing = RowPairing(
             rows,
@@ -164,6 +172,7 @@ class ListComparison:
             has_values=self._merger.booking_matches_row,
             may_change=self._may_change,
             is_complete=lambda section: options.releases_missing and self._coverage.covers_section(section),
+            coming_meetings=self._meetings.coming,
         )
         self._pairing.run()
         # A weekly booking with an exam's hours could also be a class, so only a person may decide.
@@ -200,23 +209,38 @@ class ListComparison:
             rows.append(row)
         return rows
 
-    def _pair_ending_classes(self, rows: Sequence[ListRow], bookings: Sequence[TermBooking]) -> dict[int, ListRow]:
-        """Pair the last rows of weekly classes, and return `EndingClasses.joined`."""
+    def _find_list_kind(
+        self, rows: Sequence[ListRow], bookings: Sequence[TermBooking], *, is_class_export: bool
+    ) -> ListKind:
+        name = self._options.list_name
+        # A list that gets a name is about to adopt its bookings, and must go on as one of exams.
+        own = []
+        for booking in bookings:
+            is_adoptable = name and not booking.origin.list_name and booking.is_exam
+            if booking.is_imported and (booking.origin.list_name == name or is_adoptable):
+                own.append(booking)
+        return ListKind(rows, own, self._meetings, is_class_export=is_class_export)
+
+    def _pair_last_rows(self) -> dict[int, tuple[ListRow, TermBooking]]:
+        """Pair the last rows of classes. Return, by index, each row that joins another one, with that and the class."""
         calendar = self._term.calendar
         options = self._options
         if calendar is None or not options.changes_bookings or not date_scope(calendar, options.since).is_default:
             return {}
-        classes = EndingClasses(calendar, options.since)
-        classes.pair(
-            rows, [each for each in bookings if each.has_origin and each.origin.list_name == options.list_name]
-        )
-        return classes.joined
+        joined: dict[int, tuple[ListRow, TermBooking]] = {}
+        for rows, booking in self._kind.last_rows_of_classes():
+            if booking.has_origin and pair_last_rows(rows, booking, calendar, options.since):
+                joined |= {row.index: (rows[0], booking) for row in rows[1:]}
+        return joined
 
     def _may_change(self, row: ListRow, booking: TermBooking) -> bool:
-        # In its last weeks, a list of classes must not take the bookings of a list of exams.
-        if row.origin.is_beside_classes and is_exam(booking.origin) and not self._has_weekly_rows:
-            return row.origin.times.hours == booking.origin.times.hours and self._merger.may_change(row, booking)
-        return self._merger.may_change(row, booking)
+        return self._kind.may_change(row, booking) and self._merger.may_change(row, booking)
+
+    def _is_stored_as_class(self, row: ListRow, comparison: RowComparison) -> bool:
+        is_applied = comparison.amendment or not (comparison.booking or comparison.conflict)
+        if not is_applied or self._options.list_name or not row.origin.times.hours:
+            return False
+        return self._kind.is_stored_as_class(row, comparison.booking)
 
     def _avoid_edited_parts(
         self, rows: Sequence[ListRow], unpaired: Sequence[TermBooking], compared: dict[int, RowComparison]
@@ -288,7 +312,6 @@ class ListComparison:
 
     def _build_list_rows(self, requests: Sequence[ImportedRequest]) -> Iterator[ListRow]:
         records_kept_rooms = self._state.directory.format_level >= SIXTH_LEVEL
-        has_classes = any(request.fit and request.fit.hours and not is_short_event(request.fit) for request in requests)
         for index, request in enumerate(requests):
             if (requirements := request.fit) is not None and requirements.hours:
                 rooms_kept = KEPT if request.keeps_room or self._context.keeps_rooms else NOT_KEPT
@@ -297,7 +320,6 @@ class ListComparison:
                     members=request.members,
                     list_name=self._options.list_name,
                     row_id=request.stored_row_id,
-                    is_beside_classes=has_classes and is_short_event(requirements),
                     room=request.room if request.keeps_room else "",
                     meanings=request.meanings,
                     sources=request.sources,
@@ -354,6 +376,8 @@ class ListComparison:
             elif has_all_members and booking.request.key not in sent_keys and self._may_be_missing(booking):
                 self.missing.append(booking)
             elif booking.is_active and booking.outcome.fit.hours and booking not in self.missing_members:
+                if has_all_members and self._may_be_released(booking) and self._kind.is_in_doubt(booking):
+                    self.held_back.append(booking)
                 is_named = any((booking.request.faculty_id, name) in listed_names for name in booking.names)
                 if not is_named and booking.origin.list_name == self._options.list_name:
                     self.unlisted.append(booking)
@@ -372,6 +396,10 @@ class ListComparison:
 
     def _may_be_missing(self, booking: TermBooking) -> bool:
         """Return whether a booking came from a list like this one, and still needs a room or a decision."""
+        return self._may_be_released(booking) and (not booking.outcome.fit.hours or self._kind.covers(booking))
+
+    def _may_be_released(self, booking: TermBooking) -> bool:
+        """Like `_may_be_missing`, whether the list has classes or exams."""
         outcome = booking.outcome
         open_denials = self._context.history.open_denials
         releasable = self._context.releasable
@@ -384,7 +412,7 @@ class ListComparison:
             return False
         if not outcome.fit.hours:
             return self._has_no_timed_rows
-        return self._coverage.covers_activity(booking.origin) and self._merger.has_coming_meetings(booking)
+        return self._merger.has_coming_meetings(booking)
 
 
 def _compare_exported_rows(

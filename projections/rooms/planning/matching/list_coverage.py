@@ -7,25 +7,20 @@ from collections.abc import Sequence
 from functools import cached_property
 
 from projections.rooms.domain.name_matching import name_key
-from projections.rooms.domain.origin import Origin
 from projections.rooms.planning.import_options import ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.matching.changed_meanings import source_key
-from projections.rooms.planning.matching.list_row import ListRow
 from projections.rooms.planning.matching.regrouping import Section, sections_of
-from projections.rooms.planning.matching.unstated_fields import is_in_exam_list
-from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.term_bookings import TermBooking
 
 
 class ListCoverage:
-    """The faculties and the kind of a list, and the sections whose rows could not be read.
+    """The faculties of a list, and the sections whose rows could not be read.
 
     A row that needs no room covers only its own section, because its faculty's classes may come from another file.
     """
 
-    def __init__(self, requests: Sequence[ImportedRequest], rows: Sequence[ListRow], context: ListContext) -> None:
-        self._rows = rows
+    def __init__(self, requests: Sequence[ImportedRequest], context: ListContext) -> None:
         self._context = context
         self.faculty_ids = {request.faculty_id for request in requests}
         self.faculty_ids.update(faculty_id for request in requests for faculty_id, _ in request.members)
@@ -59,10 +54,6 @@ class ListCoverage:
         unclear = self._faculty_ids_by_unclear_section.get(name_key(name), ())
         return self._includes_section(section) and {faculty_id, None}.isdisjoint(unclear)
 
-    def covers_activity(self, origin: Origin) -> bool:
-        """Lists of classes and of exams say nothing about each other. Call this after pairing the rows."""
-        return self._is_class_list == (origin.is_beside_classes or not is_short_event(origin.times))
-
     def unclear_keys(self, booking: TermBooking) -> list[tuple[int | None, str]]:
         """Return the entries of `ListContext.unclear` whose rows may stand for a booking."""
         if not self._context.unclear or not booking.is_active:
@@ -84,14 +75,3 @@ class ListCoverage:
     @cached_property
     def _unclear_by_source(self) -> dict[str, tuple[int | None, str]]:
         return {source_key(*key, is_short=is_short): key for key in self._context.unclear for is_short in (False, True)}
-
-    @cached_property
-    def _is_class_list(self) -> bool | None:
-        """True for a list of classes, False for a list of exams, and None if the rows do not show its kind."""
-        if any(row.origin.is_beside_classes or not is_short_event(row.origin.times) for row in self._rows):
-            return True
-        # Only a class list's short courses remain if its weekly rows are all unclear.
-        for row in self._rows:
-            if is_in_exam_list(row) or row.booking is None or not row.booking.origin.is_beside_classes:
-                return False
-        return None

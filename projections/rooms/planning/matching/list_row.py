@@ -20,6 +20,7 @@ class ListRow:
     - `candidates`: the bookings of which it is unclear whether the row stands for one
     - `misread_as`: the request, under a shorter name, with which an earlier release gave it no room of its own
     - `leaving`: the faculty id and name of each member to remove from its cross-listed class
+    - `counts_as_short`: set by `ListKind` if the booking that it continues, or its list, decides instead of its length
     """
 
     index: int
@@ -32,6 +33,12 @@ class ListRow:
     candidates: Sequence[TermBooking] = ()
     misread_as: TermBooking | None = None
     leaving: Sequence[tuple[int, str]] = ()
+    counts_as_short: bool | None = None
+
+    @property
+    def is_short(self) -> bool:
+        """Whether it is paired with exams and other short events, and not with classes."""
+        return is_short_event(self.origin.times) if self.counts_as_short is None else self.counts_as_short
 
     @property
     def is_unpaired(self) -> bool:
@@ -40,7 +47,7 @@ class ListRow:
 
 def section_key(item: ListRow | TermBooking) -> Hashable:
     """Return an item's faculty id, its names, and whether it is a short event. A renamed row has a new key."""
-    return item.request.faculty_id, item.names, is_short_event(item.origin.times)
+    return item.request.faculty_id, item.names, item.is_short
 
 
 def room_kind(item: ListRow | TermBooking) -> Hashable:
@@ -49,4 +56,4 @@ def room_kind(item: ListRow | TermBooking) -> Hashable:
 
 
 def is_same_activity(row: ListRow, booking: TermBooking) -> bool:
-    return is_short_event(row.origin.times) == is_short_event(booking.origin.times)
+    return row.is_short == booking.is_short

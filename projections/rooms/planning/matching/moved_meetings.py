@@ -27,7 +27,6 @@ from projections.rooms.planning.matching.meeting_edits import (
 from projections.rooms.planning.matching.regrouping import sections_of
 from projections.rooms.planning.matching.row_changes import ACCOUNTS, ROOM, SEATS, FieldChange
 from projections.rooms.planning.matching.unstated_fields import is_exam
-from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.term_bookings import TermBooking
 from projections.rooms.state.term import Term
 
@@ -184,11 +183,11 @@ class MovedMeetingMatcher:
 
 def _are_class_and_exam(row: ListRow, booking: TermBooking) -> bool:
     """Return whether one is a section's class and the other its exam, which need a room each."""
-    if row.origin.is_beside_classes or not is_short_event(row.origin.times):
-        return is_exam(booking.origin)
-    if is_exam(booking.origin):
+    if row.origin.is_beside_classes or not row.is_short:
+        return is_exam(booking)
+    if is_exam(booking):
         return False
     # A list of a few dates may also have a class's last meetings, so an exam needs its own booking or title.
-    has_exam_booking = row.booking is not None and is_exam(row.booking.origin)
+    has_exam_booking = row.booking is not None and is_exam(row.booking)
     title = dict(row.origin.details).get("title")
     return has_exam_booking or title not in (None, dict(booking.origin.details).get("title"))

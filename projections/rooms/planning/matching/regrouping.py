@@ -29,7 +29,6 @@ from projections.rooms.planning.matching.list_row import ListRow, is_same_activi
 from projections.rooms.planning.matching.meeting_edits import MeetingEdits, is_booked_by_date
 from projections.rooms.planning.matching.row_identity import RowIds, is_renamed
 from projections.rooms.planning.matching.unstated_fields import states_field
-from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.term_bookings import TermBooking
 from projections.rooms.state.term import Term
 
@@ -171,16 +170,26 @@ class Regrouping:
         for row, booking in pairs:
             if not is_same_activity(row, booking):
                 # A few weeks can be divided from a class or joined to it, but an exam cannot.
-                short = row.origin if is_short_event(row.origin.times) else booking.origin
+                short = row.origin if row.is_short else booking.origin
                 is_part = row in self._partners or booking in self._partners or row.names != booking.names
-                if not (is_part and short.is_beside_classes) or is_single_date(short.times):
+                if not (is_part and short.is_beside_classes):
+                    continue
+                if is_single_date(short.times) and not self._returns_to_class(row, booking):
                     continue
             elif not (booking.is_active or booking.has_origin):
                 continue  # an older release did not record whether it had replaced this request
             gained = self._meetings_without_partner(row)
             lost = self._meetings_without_partner(booking)
-            if gained.overlaps(lost) and _is_same_kind(row, booking):
+            if gained.overlaps(lost) and _is_same_kind(row, booking) and self._may_change(row, booking):
                 self._link(row, booking)
+
+    def _returns_to_class(self, row: ListRow, booking: TermBooking) -> bool:
+        """Return whether a class's row gains the dates of a booking without a row, at the hours that the class had."""
+        partner = self._partners.get(row)
+        if partner is None or booking in self._partners or not booking.is_short:
+            return False
+        is_at_usual_hours = not Times.of(booking.origin.times.hours) - Times.of(partner.origin.times.hours)
+        return is_at_usual_hours and not _meetings(booking) - _meetings(row)
 
     def _meetings_without_partner(self, item: _Item) -> Times:
         return _meetings(item) - _meetings(self._partners[item]) if item in self._partners else _meetings(item)

@@ -22,7 +22,6 @@ from projections.rooms.planning.matching.meeting_edits import (
 from projections.rooms.planning.matching.row_instructors import RowInstructors
 from projections.rooms.planning.matching.unstated_fields import (
     is_exam_of_short_course,
-    is_in_exam_list,
     keeps_dates,
     states_field,
 )
@@ -92,9 +91,7 @@ class RowDifferences:
         """Return false for an event that is over and a row for a later one, such as a midterm and the final."""
         if is_exam_of_short_course(row, booking) or is_exam_of_short_course(booking, row):
             return False
-        if is_in_exam_list(row) and booking.was_weekly and is_short_event(booking.origin.times):
-            return hours_overlap(row.origin.times.hours, booking.origin.times.hours)  # the class is in its last week
-        if not is_short_event(booking.origin.times) or self.has_coming_meetings(booking):
+        if not booking.is_short or self.has_coming_meetings(booking):
             return True
         # The event is over. Its row may add dates to it, or correct it to another past date.
         is_extended = hours_overlap(row.origin.times.times, booking.origin.times.times)

@@ -40,7 +40,7 @@ from projections.rooms.planning.matching.row_changes import (
 )
 from projections.rooms.planning.matching.row_merger import RowMerger
 from projections.rooms.planning.matching.row_pairing import RowPairing
-from projections.rooms.planning.matching.unstated_fields import is_in_exam_list
+from projections.rooms.planning.matching.unstated_fields import has_dates_of_exam, is_in_exam_list
 from projections.rooms.planning.row_dates import is_over, is_short_event
 from projections.rooms.planning.term_bookings import TermBooking
 from projections.rooms.state.outcomes import CONFIRMED, DENIED
@@ -184,7 +184,9 @@ class RowComparer:
         overlapping = []
         for booking in bookings:
             is_same_kind = room_kind(booking) == room_kind(row) or have_same_hours(row, booking)
-            if not (is_same_kind and is_same_activity(row, booking)):
+            # A booking from outside the list has no kind that a row could follow, so equal lengths count too.
+            has_same_length = is_short_event(row.origin.times) == is_short_event(booking.origin.times)
+            if not (is_same_kind and (has_same_length or is_same_activity(row, booking))):
                 continue
             if meetings(row.origin.times, booking).overlaps(meetings(booking.origin.times, booking)):
                 overlapping.append(booking)
@@ -272,6 +274,8 @@ class RowComparer:
     def _may_take_exam_from_class_list(self, row: ListRow, booking: TermBooking) -> bool:
         """Return whether an exam has moved to a list of its own. Its old list would otherwise report it as missing."""
         is_exam_beside_classes = booking.origin.is_beside_classes and not booking.was_weekly
+        if not has_dates_of_exam(booking.origin):  # the row has the last meeting of a short course
+            return False
         return self.may_amend(booking) and is_exam_beside_classes and is_in_exam_list(row)
 
     def _compare_without_replacing(self, row: ListRow, booking: TermBooking, fields: list[str]) -> RowComparison:

@@ -18,6 +18,9 @@ _LAST_NUMBER: Final = re.compile(r"(?<!\d)\d{1,9}$")
 _LEVELS: Final = re.compile(r"\d+|\b(?:[ivx]+|\w)\b")
 """The parts of a name in which one character makes another course: Physics 2, Physics II, Physics B."""
 
+_COURSE_CODE: Final = re.compile(r"\s*([^\W\d_]+)[\s-]*(\d{3,}[^\W_]*(?:[.-]\d+)*)")
+"""Letters and at least three digits, as in `BIOL 1400`. `Year 1` is no code."""
+
 _TYPO_SIMILARITY_MIN: Final = 0.85
 
 
@@ -27,6 +30,9 @@ class Listed(Protocol):
     request: ImportedRequest
     names: tuple[str, ...]
     origin: Origin
+
+    @property
+    def is_short(self) -> bool: ...
 
 
 class RowIds:
@@ -60,11 +66,17 @@ class RowIds:
         return row_id != old_id and self.is_stable(row_id) and self.is_stable(old_id)
 
 
+def course_code(name: str) -> str:
+    """Return the code that begins a course's name, or else its whole normalized name."""
+    code = _COURSE_CODE.match(name)
+    return normalize_name("".join(code.groups())) if code else course_key(name)
+
+
 def is_renamed(row: Listed, booking: Listed, *, has_stable_id: bool) -> bool:
     """Return whether anything besides their common id shows that a row is a booking's section under a new name."""
     old, new = booking.request, row.request
     has_same_hours = row.origin.times.hours == booking.origin.times.hours
-    is_same_course = course_key(new.program) == course_key(old.program)
+    is_same_course = course_code(new.program) == course_code(old.program)
     is_related = is_same_course or _is_typo(new.program, old.program) or _is_typo(row.names[0], booking.names[0])
     if has_stable_id:
         return is_related or has_same_hours

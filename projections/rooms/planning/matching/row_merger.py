@@ -103,7 +103,7 @@ class RowMerger(RowDifferences):
         details = {name: text for name, text in old.details if booking.is_imported and DETAILS + name not in fields}
         details |= {name: text for name, text in new.details if DETAILS + name in fields}
         times = self.merged_times(row, old.times, fields, booking)
-        is_short_class = is_short_event(times) and (old.is_beside_classes or not is_short_event(old.times))
+        is_short_class = is_short_event(times) and not booking.is_exam
         room, rooms_kept = new.room, new.rooms_kept
         if old.has_kept_rooms and ROOM not in fields:
             room, rooms_kept = old.room, old.rooms_kept

@@ -6,7 +6,6 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from dataclasses import replace
 
-from projections.rooms.domain.name_matching import course_key
 from projections.rooms.domain.origin import MEANS_WEEKS
 from projections.rooms.planning.matching.changed_meanings import (
     have_same_hours,
@@ -19,7 +18,7 @@ from projections.rooms.planning.matching.misread_rows import pair_exams_without_
 from projections.rooms.planning.matching.pairing_pool import Item, PairingPool, PairTest, weekly_key
 from projections.rooms.planning.matching.regrouping import Regrouping, Section, sections_of
 from projections.rooms.planning.matching.reinterpreted_rows import pair_reinterpreted, pair_reinterpreted_at_other_hours
-from projections.rooms.planning.matching.row_identity import RowIds, has_become_exam_or_course, is_renamed
+from projections.rooms.planning.matching.row_identity import RowIds, course_code, has_become_exam_or_course, is_renamed
 from projections.rooms.planning.matching.unstated_fields import keeps_dates, states_field
 from projections.rooms.planning.term_bookings import TermBooking
 
@@ -52,12 +51,14 @@ class RowPairing:
         has_values: PairTest,
         may_change: PairTest,
         is_complete: Callable[[Section], bool] = lambda _section: False,
+        coming_meetings: Callable[[Item], Hashable] = lambda _item: None,
     ) -> None:
         self._rows = rows
         self._list_name = list_name
         self._is_unchanged = is_unchanged
         self._booking_matches_row = has_values
         self._is_complete = is_complete
+        self._coming_meetings = coming_meetings
         self._own = [booking for booking in bookings if self.is_from_this_list(booking)]
         self._active = [booking for booking in self._own if booking.is_active]
         # The latest request explains why a row has no room.
@@ -217,7 +218,8 @@ class RowPairing:
 
         def code_key(item: Item) -> Hashable:
             request = item.request
-            return request.faculty_id, course_key(request.program), request.requirements.group, item.origin.times
+            times = self._coming_meetings(item) or item.origin.times  # a list may omit the meetings that are over
+            return request.faculty_id, course_code(request.program), request.requirements.group, times
 
         self._pool.pair_unambiguous_matches(bookings, displayed_name_key, is_match)
         self._pool.pair_unambiguous_matches(

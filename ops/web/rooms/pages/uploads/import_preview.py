@@ -26,6 +26,7 @@ from ops.text.import_plans import (
     unrelated_list_warning,
 )
 from ops.text.import_values import grouped_diagnostics_in_words
+from ops.text.list_kinds import other_list_notes
 from ops.text.meeting_times import prevent_line_breaks
 from ops.text.refusals import translate_refusal
 from ops.text.requests import request_in_words, room_counts_in_words
@@ -132,6 +133,7 @@ class ImportView:
             "counts": report.counts_by_kind,
             "groups": groups,
             "plan": self._plan_template_context(preview) if preview and not job.submission else None,
+            "other_list_notes": other_list_notes(preview, self._translate) if preview else [],
             "pending": pending,
             "withdrawn": withdrawn,
             "has_effect": bool(pending or withdrawn or (preview and preview.moves) or parsed_file.answers_to_save),
