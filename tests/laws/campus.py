@@ -45,10 +45,8 @@ TERM, FIRST_DAY, LAST_DAY, OPENING_TIME = "T", date(2035, 9, 3), date(2035, 10, 
 SEATS = {"Small": 30, "Medium": 50, "Large": 90, "Lab": 40}
 ROOM_LIST = "Room,Seats,Type,Equipment\nSmall,30,room,\nMedium,50,room,pc\nLarge,90,room,\nLab,40,lab,pc\n"
 SETTINGS = {"TZ": "UTC", "AULARIO_TERM": TERM}
-SETUP = (
-    ("term", "open", TERM, "--rooms", "rooms.csv", "--yes"),
-    ("term", "dates", TERM, str(FIRST_DAY), str(LAST_DAY)),
-)
+OPEN_TERM = "term", "open", TERM, "--rooms", "rooms.csv", "--yes"
+SETUP = OPEN_TERM, ("term", "dates", TERM, str(FIRST_DAY), str(LAST_DAY))
 ID_SOURCE = Random()
 """The source of UUIDs. A history seeds it, so that it can be repeated."""
 
@@ -130,7 +128,7 @@ def _ask_stopped_faculty(_faculty, _endpoint, request, *_, **__):
 
 
 @contextmanager
-def opened_campus(format_level=NEWEST_LEVEL):
+def opened_campus(format_level=NEWEST_LEVEL, *, room_list=ROOM_LIST, setup=SETUP):
     """Replace the sockets, the log's files, the clock and the source of ids. Yield a campus with an empty term."""
     replacements = {
         "nodes.rooms.client.direct.DirectClient": lambda *arguments: MemoryConnection(_CurrentDriver(), *arguments),
@@ -153,7 +151,7 @@ def opened_campus(format_level=NEWEST_LEVEL):
         stack.enter_context(patch.dict(os.environ, environ, clear=True))
         time.tzset()
         stack.enter_context(chdir(stack.enter_context(TemporaryDirectory())))
-        Path("rooms.csv").write_text(ROOM_LIST)
+        Path("rooms.csv").write_text(room_list)
         # Without keys and logs, commands have no files to read, and start no child to look for a time zone.
         config = single_host_config(Path("cluster").absolute(), cluster_id="campus", faculties=2)
         config = replace(config, term=TERM, security="none")
@@ -167,7 +165,7 @@ def opened_campus(format_level=NEWEST_LEVEL):
         campus = Campus(create_configured_machine(config)).connect()
         campus.driver.begin_epoch()
         campus.driver.do(ChangeDirectory("activate", FormatLevelRaised(format_level), OPERATOR_ACTOR))
-        for words in SETUP:
+        for words in setup:
             outcome = run_command(*words)
             assert outcome.status == 0, outcome
         yield campus
