@@ -112,6 +112,8 @@ def _run(name: str, proof: Proof, scale: float) -> int:
         # A drill's failures are plain texts.
         text = failure if isinstance(failure, str) else "\n  ".join(f"{key}: {value}" for key, value in failure.items())
         click.echo(f"{name}: {text}", err=True)
+    if rates := summary.get("details", {}).get("rates"):
+        click.echo(f"{name}, rates: {rates}", err=True)
     if rare_failures := summary.get("details", {}).get("rare_failures"):
         click.echo(f"{name}, rare failures: {rare_failures}", err=True)
     skipped = summary.get("details", {}).get("skipped")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
 
@@ -21,10 +22,10 @@ def seeds_command(name: str, path: str, *, count: int, what: str) -> click.Comma
     return command(name, partial(run_seeds, name, path), count=count, what=what)
 
 
-def run_seeds(name: str, path: str, count: int, seed: int) -> RunSeriesSummary:
+def run_seeds(name: str, path: str, count: int, seed: int, options: Sequence[str] = ()) -> RunSeriesSummary:
     seeds = f"{seed}-{seed + count - 1}"
     variables = {"PYTHONHASHSEED": str(seed % HASH_SEEDS)}
-    summary = run_pytest(name, (path, f"--seeds={seeds}"), variables, 1, _seed_option)
+    summary = run_pytest(name, (path, f"--seeds={seeds}", *options), variables, 1, _seed_option)
     return replace(summary, details={"seed": seed, "seeds": seeds})
 
 

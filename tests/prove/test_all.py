@@ -62,10 +62,10 @@ def test_drill_reports_its_results_and_pause(prove: Prove, pauses: dict[str, obj
     assert figures in prove(freeze=(summary, INTEGRITY)).stderr
 
 
-def test_rare_failures_are_printed_without_failing_the_run(prove: Prove) -> None:
-    result = prove(laws=(GOOD | {"details": {"rare_failures": "1 in 500 seeds\nits history"}}, OK))
+def test_rates_and_rare_failures_are_printed_without_failing_the_run(prove: Prove) -> None:
+    result = prove(laws=(GOOD | {"details": {"rates": "1 in 500 seeds", "rare_failures": "its history"}}, OK))
     assert result.exit_code == OK
-    assert "laws, rare failures: 1 in 500 seeds\nits history" in result.stderr
+    assert "laws, rates: 1 in 500 seeds\nlaws, rare failures: its history" in result.stderr
 
 
 def test_failure_sets_the_exit_status_without_stopping_other_proofs(prove: Prove) -> None:
