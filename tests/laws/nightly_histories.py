@@ -50,8 +50,9 @@ class NightlyHistory:
         self.outcomes.append(outcome)
         self._latest[sent.kind] = sent
         before = [each for each in self._booked if each.slot.day >= sent.day]
+        older_bookings = frozenset(self._kind_of_booking)
         self._booked = list(self._read_coming_meetings(sent))
-        return Import(sent, list(self._latest.values()), before, self._booked)
+        return Import(sent, list(self._latest.values()), before, self._booked, older_bookings)
 
     def _read_coming_meetings(self, sent):
         for meeting in read_timetable(self._campus.history):

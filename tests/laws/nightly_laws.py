@@ -33,6 +33,7 @@ class Import(NamedTuple):
     latest: list[NightlyList]
     before: list[BookedMeeting]
     after: list[BookedMeeting]
+    older_bookings: frozenset[int] = frozenset()
 
 
 def other_list_is_untouched(run):
@@ -76,14 +77,36 @@ def find_idle_meetings(run):
     return [each for each in unlisted if sent.releases_missing or each.course in sent.courses]
 
 
-# -- The lists of classes that could also be lists of exams. The manual says that they leave a room idle.
+# -- The lists that could also be of the other kind. The manual says that they leave a room idle.
 
 
 def has_two_readings(run, idle):
     if run.sent.kind != CLASSES:
-        return False
+        return _looks_like_last_meetings(run) or _is_absent_part(run, idle)
     rules = _looks_like_finals, _most_classes_left_short_rows, _looks_like_first_tests, _outlasts_short_rows
     return any(rule(run, idle) for rule in rules)
+
+
+def _looks_like_last_meetings(run):
+    """Most exams of the list are new or moved, and lie in the only week that their classes have left."""
+    booked = {(each.course, each.slot) for each in run.before if each.kind != CLASSES}
+    count = 0
+    for entry in run.sent.entries:
+        class_weeks = {
+            week_of(each.slot.day) for each in run.before if (each.course, each.kind) == (entry.course, CLASSES)
+        }
+        is_in_last_week = class_weeks & entry.weeks and class_weeks - {week_of(run.sent.day)} <= entry.weeks
+        if any((entry.course, slot) not in booked for slot in entry.slots):
+            count += bool(is_in_last_week)
+        else:
+            count -= 1
+    return count > 0
+
+
+def _is_absent_part(run, idle):
+    """Without `--release-missing`, a booking stays if its section's rows continue another one."""
+    numbers = {each.number for each in run.after if (each.course, each.kind) == (idle.course, idle.kind)}
+    return not run.sent.releases_missing and bool(numbers & run.older_bookings - {idle.number})
 
 
 def _looks_like_finals(run, idle):

@@ -1,10 +1,9 @@
-"""Decide which sections of a list of classes count as exams, because a row meets in at most three weeks."""
+"""Decide which sections of a list of classes have rows that the manual takes for exams."""
 
 from __future__ import annotations
 
-from tests.laws.course_list import changed_aspects, times_of_row
-from tests.laws.edits import Fact
-from tests.laws.timetable import TIME, week_of
+from tests.laws.course_list import times_of_row
+from tests.laws.timetable import week_of
 
 EXAM_WEEKS_MAX = 3
 
@@ -13,50 +12,44 @@ def is_short(row):
     return len({week_of(day) for day, _, _ in times_of_row(row)}) <= EXAM_WEEKS_MAX
 
 
-def find_short_courses(story, listed):
-    """Return the sections with a short row that states neither a rescheduled meeting nor a class's last meetings."""
-    is_in_last_weeks = has_last_weeks(story, listed)
-    found = set()
-    for section, rows in listed.sections.items():
-        if _repeats_class(story, section, rows) or (is_in_last_weeks and _continues_class(story, section, rows)):
-            continue
-        regular_rows = [row for row in rows if not _states_rescheduled_meeting(story, section, row)]
-        if any(map(is_short, regular_rows or rows)):
-            found.add(section)
-    return found
-
-
 def has_only_short_rows(listed):
     return all(is_short(row) for rows in listed.sections.values() for row in rows)
 
 
-def has_last_weeks(story, listed):
-    """Return whether a list without weekly rows is one of classes, because half of its rows repeat weekly classes."""
-    repeat_count = other_count = 0
+def looks_like_exams(story, listed):
+    """Return whether a list has only short rows, and none of them continues a weekly class."""
     for section, rows in listed.sections.items():
-        if _repeats_class(story, section, rows):
-            repeat_count += 1
-        else:  # each weekday may count as a row
-            other_count += sum(len(row["Hours"].split()) - 1 for row in rows)
-    return has_only_short_rows(listed) and repeat_count >= other_count
+        if _continues_class(story, section, rows):
+            return False
+    return has_only_short_rows(listed)
+
+
+def find_short_courses(story, listed):
+    """Return the sections whose rows continue no booking, and either change their length or all look like exams."""
+    found = set()
+    for section, rows in listed.sections.items():
+        former_rows = story.rows.get(section, [])
+        lengths = {is_short(row) for row in (*rows, *former_rows)}
+        has_changed_length = former_rows and len(lengths) > 1 and not _continues(rows, former_rows, story.today)
+        if has_changed_length or (has_only_short_rows(listed) and not _continues_class(story, section, rows)):
+            found.add(section)
+    return found
 
 
 def _continues_class(story, section, rows):
-    """Return whether a weekly class's only row has exactly the dates of its remaining weeks, at any hours."""
-    former_rows = story.rows.get(section, [])
-    if section in story.short_courses or story.pending[section] or not len(rows) == len(former_rows) == 1:
+    was_weekly = section not in story.short_courses and not all(map(is_short, story.earlier_rows.get(section, ())))
+    return was_weekly and _continues(rows, story.rows[section], story.today)
+
+
+def _continues(rows, former_rows, today):
+    """Return whether rows share half of the meetings of the former ones, or one side is the other's beginning."""
+    if {row["Faculty"] for row in rows} != {row["Faculty"] for row in former_rows}:
         return False
-    [row] = rows
-    [former] = former_rows
-    remaining_days = {day for day, _, _ in times_of_row(former) if day >= story.today}
-    is_same_booking = all(row.get(column) == former.get(column) for column in ("Faculty", "Course", "Labs"))
-    return is_same_booking and row.get("Dates") and {day for day, _, _ in times_of_row(row)} == remaining_days
-
-
-def _repeats_class(story, section, rows):
-    return _continues_class(story, section, rows) and not changed_aspects(story.rows[section], rows, story.today)
-
-
-def _states_rescheduled_meeting(story, section, row):
-    facts = [Fact(section, week_of(time[0]), TIME, time) for time in times_of_row(row)]
-    return all(story.edits.added.get(fact) == "reschedule" for fact in facts)
+    new = {time for row in rows for time in times_of_row(row)}
+    old = {time for row in former_rows for time in times_of_row(row)}
+    shared = new & old
+    # An omitted past meeting does not count.
+    new, old = (sorted(time for time in side if time[0] >= today or time in shared) for side in (new, old))
+    if len(shared) < 2:  # one date may be an exam
+        return bool(shared) and new == old
+    return 2 * len(shared) >= len({*new, *old}) or all(one == other for one, other in zip(new, old, strict=False))
