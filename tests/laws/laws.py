@@ -314,8 +314,8 @@ def seats_are_kept(change):
             yield Violation(f"{meetings[0]} lacks seats, although enough are free", meetings[0].section, meetings)
 
 
-# A history ends at its first violation. `make prove` tolerates rare ones of `named` and `edits`, so those follow the
-# laws whose violations they would hide.
+# A history ends at its first violation. `named` describes so much that it follows the laws whose violations it would
+# hide, which have a smaller budget in `make prove`.
 LAWS = {
     "past": ended_meetings_stay,
     "cancelled": cancelled_meetings_stay,
