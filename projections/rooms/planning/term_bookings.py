@@ -16,7 +16,7 @@ from projections.rooms.domain.requirements import Requirements, display_name, sh
 from projections.rooms.domain.term_calendar import Occurrence, times_within_term
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
 from projections.rooms.domain.tuple_compatibility import added_fields
-from projections.rooms.planning.booking_kinds import is_exam_booking
+from projections.rooms.planning.booking_kinds import is_exam_booking, may_be_tests
 from projections.rooms.planning.import_ids import TransactionIds, derive_next_id
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.row_dates import is_short_event
@@ -139,6 +139,16 @@ class TermBooking:
         if not self.is_short:
             return True
         return self.origin.is_beside_classes and not is_short_event(self.request.requirements)
+
+    @property
+    def is_class(self) -> bool:
+        """Like `was_weekly`, but also for a replacement in a class's last weeks, which was never requested for more."""
+        return self.was_weekly or (self.origin.is_beside_classes and bool(self.origin.replaces))
+
+    @property
+    def may_be_tests(self) -> bool:
+        """Whether it has, and began with, only a few separate dates."""
+        return may_be_tests(self.origin.times) and may_be_tests(self.request.requirements)
 
     @property
     def may_return_to_named_room(self) -> bool:

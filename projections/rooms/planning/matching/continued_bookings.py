@@ -21,7 +21,7 @@ from projections.rooms.planning.matching.list_row import ListRow, room_kind
 from projections.rooms.planning.matching.pairing_pool import Item
 from projections.rooms.planning.matching.row_identity import RowIds, course_code
 from projections.rooms.planning.matching.unstated_fields import states_field
-from projections.rooms.planning.row_dates import remaining_meetings
+from projections.rooms.planning.row_dates import is_short_event, remaining_meetings
 from projections.rooms.planning.term_bookings import TermBooking
 
 
@@ -56,6 +56,16 @@ class Continuation:
     evidence: Evidence
     listed: Meetings
     imported: Meetings
+
+    @property
+    def has_only_short_rows(self) -> bool:
+        return all(is_short_event(row.origin.times) for row in self.rows)
+
+    @property
+    def has_form_of_booking(self) -> bool:
+        """Whether both sides are weekly series, or both have single dates."""
+        is_series = is_weekly(self.booking.origin.times.times)
+        return all(is_weekly(row.origin.times.times) == is_series for row in self.rows)
 
 
 class ListedMeetings:

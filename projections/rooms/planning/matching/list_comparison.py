@@ -28,6 +28,7 @@ from projections.rooms.planning.matching.regrouping import Exchange, Section, se
 from projections.rooms.planning.matching.returning_rows import ReleasedSections
 from projections.rooms.planning.matching.row_comparer import RowComparer
 from projections.rooms.planning.matching.row_identity import RowIds
+from projections.rooms.planning.matching.row_kinds import RowKinds
 from projections.rooms.planning.matching.row_merger import RowMerger
 from projections.rooms.planning.matching.row_pairing import ListRow, RowPairing
 from projections.rooms.planning.matching.section_spelling import with_known_spellings
@@ -161,7 +162,8 @@ class ListComparison:
         is_class_export = any(row.index in exported and not row.is_short for row in rows)
         rows = [row for row in rows if row.index not in exported]
         self._kind = self._find_list_kind(rows, bookings, is_class_export=is_class_export)
-        self._kind.mark_rows()
+        self._row_kinds = RowKinds(rows, self._kind, self._meetings)
+        self._row_kinds.mark_rows()
         joined = self._pair_last_rows()
         rows = [row for row in rows if row.index not in joined]
         self._pairing = RowPairing(
@@ -228,19 +230,19 @@ class ListComparison:
         if calendar is None or not options.changes_bookings or not date_scope(calendar, options.since).is_default:
             return {}
         joined: dict[int, tuple[ListRow, TermBooking]] = {}
-        for rows, booking in self._kind.last_rows_of_classes():
+        for rows, booking in self._row_kinds.last_rows_of_classes():
             if booking.has_origin and pair_last_rows(rows, booking, calendar, options.since):
                 joined |= {row.index: (rows[0], booking) for row in rows[1:]}
         return joined
 
     def _may_change(self, row: ListRow, booking: TermBooking) -> bool:
-        return self._kind.may_change(row, booking) and self._merger.may_change(row, booking)
+        return self._row_kinds.may_change(row, booking) and self._merger.may_change(row, booking)
 
     def _is_stored_as_class(self, row: ListRow, comparison: RowComparison) -> bool:
         is_applied = comparison.amendment or not (comparison.booking or comparison.conflict)
         if not is_applied or self._options.list_name or not row.origin.times.hours:
             return False
-        return self._kind.is_stored_as_class(row, comparison.booking)
+        return self._row_kinds.is_stored_as_class(row, comparison.booking)
 
     def _avoid_edited_parts(
         self, rows: Sequence[ListRow], unpaired: Sequence[TermBooking], compared: dict[int, RowComparison]
@@ -376,7 +378,7 @@ class ListComparison:
             elif has_all_members and booking.request.key not in sent_keys and self._may_be_missing(booking):
                 self.missing.append(booking)
             elif booking.is_active and booking.outcome.fit.hours and booking not in self.missing_members:
-                if has_all_members and self._may_be_released(booking) and self._kind.is_in_doubt(booking):
+                if has_all_members and self._may_be_released(booking) and self._row_kinds.is_in_doubt(booking):
                     self.held_back.append(booking)
                 is_named = any((booking.request.faculty_id, name) in listed_names for name in booking.names)
                 if not is_named and booking.origin.list_name == self._options.list_name:
