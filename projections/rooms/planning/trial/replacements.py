@@ -19,7 +19,7 @@ from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import ALWAYS, Period, Times, union
 from projections.rooms.domain.requested_dates import merged_spans, span_on_date
 from projections.rooms.domain.requirements import Requirements, display_name
-from projections.rooms.domain.series import Series, dated_span_of
+from projections.rooms.domain.series import Series, dated_span_of, pair_meetings
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
 from projections.rooms.planning.import_ids import derive_next_id
 from projections.rooms.planning.matching.meeting_edits import MeetingEdits, Meetings, is_booked_by_date
@@ -75,9 +75,9 @@ class ReplacementTrial:
             self._withdraw(new_indexes)
             return None
         attempts = {index: self._denied_attempt(index) for index in waiting}
-        if not waiting:
-            for index in indexes:
-                rows[index] = rows[index]._replace(exceptions=self._copy_exceptions(index, indexes))
+        if not waiting and not all(self._copy_exceptions(index, indexes) for index in indexes):
+            self._withdraw(new_indexes)
+            return None
         for allocation in replaced:
             dry_run.release(allocation.transaction_id, allocation.faculty_id)
         if not all(map(self._reserve_if_free, waiting)):
@@ -111,8 +111,11 @@ class ReplacementTrial:
                 self._dry_run.release(request.transaction_id, request.faculty_id)
                 self._rows[index] = self._rows[index]._replace(wish=self._dry_run.with_unused_id(request))
 
-    def _copy_exceptions(self, index: int, indexes: Sequence[int]) -> tuple[CorrectPlacements, ...]:
-        """Give a row's new booking the exceptions of those that it replaces. Return the corrections that succeed."""
+    def _copy_exceptions(self, index: int, indexes: Sequence[int]) -> bool:
+        """Give a row's new booking the exceptions of those that it replaces. Return False if regular meetings fail.
+
+        Any other failed copy loses an edit, which `import_check` reports as a conflict that a person can overrule.
+        """
         dry_run, row, corrections = self._dry_run, self._rows[index], []
         keeps_name = not any(change.field == SECTIONS for change in row.changes)
         old_states = [dry_run.booking(each.faculty_id, each.transaction_id) for each in row.replaced_allocations]
@@ -125,8 +128,21 @@ class ReplacementTrial:
             proposed = corrections_for_exceptions(
                 old, new, self._first_day, section_times, shared, keeps_name=keeps_name, handed_over=handed_over
             )
-            corrections += [correction for correction in proposed if dry_run.apply(self._term, correction) is None]
-        return tuple(corrections)
+            for correction in proposed:
+                refusal = dry_run.apply(self._term, correction)
+                if refusal is None:
+                    corrections.append(correction)
+                elif _copies_regular_meeting(correction, old):
+                    self.refusals[index] = refusal
+                    return False
+        self._rows[index] = row._replace(exceptions=tuple(corrections))
+        return True
+
+
+def _copies_regular_meeting(correction: CorrectPlacements, old: BookingState) -> bool:
+    """A replacement is requested with a class's latest hours, so meetings at earlier hours are copied one by one."""
+    [amendment] = correction.amendments
+    return any(meeting not in old.requirements.dates for meeting in amendment.dates or ())
 
 
 def corrections_for_exceptions(
@@ -166,6 +182,11 @@ def corrections_for_exceptions(
     originals = {meeting: edited[meeting] for meeting in sorted(wanted - actual)}
     cancelled = sorted(actual - wanted - set(originals.values()))
     cancelled = [meeting for meeting in cancelled if not _is_during(meeting, shared, calendar)]
+    if originals and cancelled == booked.meetings:
+        # The new booking has hours that begin only after its end. It cannot lose every meeting before it gets others.
+        unpaired = [meeting for meeting, original in originals.items() if original is None]
+        originals |= pair_meetings(unpaired, cancelled)
+        cancelled = [meeting for meeting in cancelled if meeting not in originals.values()]
     # Only an exact correction can cancel every meeting.
     if cancelled and cancelled == booked.meetings and not originals:
         empty = apply_amendment_or_cancel(new.requirements, amendment._replace(cancels=True), WHOLE, calendar)
