@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 
 from nodes.rooms.wire.schema import Res
 from ops.lists.requests import CrossListing
-from ops.text.dates import requested_times_in_words
+from ops.text.dates import meeting_in_words, requested_times_in_words
 from ops.text.effects import altered_past_in_words, meeting_changes_in_words, move_in_words
 from ops.text.import_plans import section_name
 from ops.text.instructors import instructors_in_words
@@ -17,6 +17,7 @@ from ops.text.translations import Translations
 from projections.rooms.commands import ACCEPTED, DENIED, Result
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.planning.import_check import Rule, Violation
 from projections.rooms.planning.matching.row_changes import DETAILS, NEEDS, ROOMS, SECTIONS, TIMES, FieldChange
 from projections.rooms.planning.preview_results import PreviewRow
 from projections.rooms.planning.solver.plan_types import Unassigned
@@ -86,12 +87,27 @@ def reason_in_words(
 ) -> str:
     """Say why a row has no room, or is not applied."""
     bookings = allocations_in_words(row.former, calendar, translate)
+    if row.violation is not None:
+        return _violation_in_words(row.violation, translate)
     if row.conflict is not None:
         return translate(f"imports.conflicts.{row.conflict}", bookings=bookings, room=row.wish.room)
     if row.is_released or result is None or result.status == ACCEPTED:
         return translate("imports.reasons.released")
     cause = _cause_in_words(row, result, shortage, translate)
     return translate("imports.reasons.kept", cause=cause, bookings=bookings) if row.is_refused and bookings else cause
+
+
+def _violation_in_words(violation: Violation, translate: Translations) -> str:
+    meeting = meeting_in_words(violation.meeting, translate)
+    harm = translate(f"imports.violations.{violation.rule}", section=violation.section, meeting=meeting)
+    box = translate("imports.list_wins")
+    if violation.is_waived_by_replace:
+        remedy = translate("imports.remedies.replace", box=box)
+    elif violation.rule in (Rule.LOST_MEETING, Rule.INVENTED_MEETING):
+        remedy = translate("imports.remedies.overrule", box=box)
+    else:
+        remedy = translate("imports.remedies.reverse_edit", box=box)
+    return translate("imports.conflicts.failed_check", harm=harm, remedy=remedy)
 
 
 def _cause_in_words(row: PreviewRow, result: Result | Res, shortage: Unassigned | None, translate: Translations) -> str:

@@ -8,15 +8,18 @@ from functools import partial
 
 from projections.rooms.domain.term_rules import FACULTY_ROLE, OPERATOR_ROLE
 from projections.rooms.machine import RoomsMachine
+from projections.rooms.planning.import_check import ImportCheck, SectionKey, Violation
 from projections.rooms.planning.import_options import ImportOptions as ImportOptions
 from projections.rooms.planning.import_options import ListContext
 from projections.rooms.planning.imported_request import ImportedRequest as ImportedRequest
 from projections.rooms.planning.matching.list_comparison import ListComparison
+from projections.rooms.planning.matching.stopped_sections import rows_to_check, stop_sections
 from projections.rooms.planning.preview_results import ListPreview as ListPreview
 from projections.rooms.planning.preview_results import PreviewMove as PreviewMove
 from projections.rooms.planning.preview_results import PreviewRow as PreviewRow
 from projections.rooms.planning.preview_results import RowsByIndex, since_in_effect
 from projections.rooms.planning.solver.planner import Progress, plan_rooms
+from projections.rooms.planning.term_bookings import Outcomes
 from projections.rooms.planning.term_bookings import SupersededAllocation as SupersededAllocation
 from projections.rooms.planning.trial.booking_changes import BookingChanges, with_steps
 from projections.rooms.planning.trial.dry_run import DryRun
@@ -101,17 +104,64 @@ class ImportPreview:
         context: ListContext,
         earlier: ListPreview | None = None,
     ) -> ListPreview:
-        """Match the rows, and try the import's commands in the order in which they will be sent.
+        """Match the rows, try the import and check the result. Start over without the sections that fail the check.
+
+        The rooms that a stopped section keeps may change the results of others, so every attempt is checked.
+        """
+        open_term = self._dry_run.term(term)
+        options = self._apply_term_rules(open_term, options, context)
+        outcomes = list(self._dry_run.state.outcomes_in(open_term))
+        comparison = ListComparison(requests, self._dry_run.state, open_term, outcomes, options, context)
+        try_import = partial(self._try, comparison, term, outcomes, options, planner, context, earlier)
+        stopped_sections: set[SectionKey] = set()
+        violations: dict[int, Violation] = {}
+        while check := self._start_check(requests, term, outcomes, comparison, options, context):
+            restore = self._dry_run.checkpoint()
+            preview = try_import()
+            stopped = check.find_violations([row.wish.key for row in preview.rows])
+            if stopped_sections.issuperset(stopped):
+                return _with_violations(preview, comparison, violations)
+            stopped_sections.update(stopped)
+            violations |= stop_sections(requests, comparison, stopped)
+            self._dry_run = restore()
+            self._apply_term_rules(self._dry_run.term(term), options, context)
+        return _with_violations(try_import(), comparison, violations)
+
+    def _start_check(
+        self,
+        requests: Sequence[ImportedRequest],
+        term: str,
+        outcomes: Outcomes,
+        comparison: ListComparison,
+        options: ImportOptions,
+        context: ListContext,
+    ) -> ImportCheck | None:
+        """Return None if the import can harm no meeting. A term without dates has none."""
+        open_term = self._dry_run.term(term)
+        if not (outcomes and options.changes_bookings and open_term.calendar):
+            return None
+        missing = comparison.missing if options.releases_missing else ()
+        rows = rows_to_check(requests, comparison, releases=bool(missing))
+        check = ImportCheck(self._dry_run.state, open_term, outcomes, options, context.history, rows, missing)
+        return check if check.is_needed else None
+
+    def _try(
+        self,
+        comparison: ListComparison,
+        term: str,
+        outcomes: Outcomes,
+        options: ImportOptions,
+        planner: RoomPlanner,
+        context: ListContext,
+        earlier: ListPreview | None,
+    ) -> ListPreview:
+        """Try the import's commands in the order in which they will be sent.
 
         Only this method changes `rows`: each step returns the rows that it has updated. `preview` gets them at the end.
         """
         dry_run = self._dry_run
         open_term = dry_run.term(term)
-        options = self._apply_term_rules(open_term, options, context)
-        outcomes = list(dry_run.state.outcomes_in(open_term))
         room_counts = count_allocated_rooms(dry_run, open_term, outcomes)
-        comparison = ListComparison(requests, dry_run.state, open_term, outcomes, options, context)
-
         preparer = RowPreparer(dry_run, open_term, options, context.history)
         rows = {index: preparer.prepare(index, row) for index, row in enumerate(comparison.rows)}
         if earlier is not None:
@@ -169,6 +219,18 @@ class ImportPreview:
                 options = options._replace(since=max(options.since, str(dry_run.now.day)), is_past_locked=True)
         dry_run.since = since_in_effect(options.since, term.calendar)
         return options
+
+
+def _with_violations(
+    preview: ListPreview, comparison: ListComparison, violations: Mapping[int, Violation]
+) -> ListPreview:
+    if not violations:
+        return preview
+    rows = list(preview.rows)
+    for index, row in enumerate(comparison.rows):
+        if violation := violations.get(index if row.same_as is None else row.same_as):
+            rows[index] = rows[index]._replace(violation=violation)
+    return preview._replace(rows=rows)
 
 
 def _rows_with_earlier_plan(rows: RowsByIndex, earlier: ListPreview) -> RowsByIndex:

@@ -15,6 +15,7 @@ from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.tuple_compatibility import added_fields
+from projections.rooms.planning.import_check import Violation
 from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.matching.list_comparison import Conflict
@@ -50,6 +51,7 @@ class UnpairedBooking(NamedTuple):
         ("is_room_a_lab",),
         ("clashes",),
         ("unseated",),
+        ("violation",),
     ],
 )
 class PreviewRow(NamedTuple):
@@ -80,6 +82,7 @@ class PreviewRow(NamedTuple):
     held_room: A room that it would get but for a pending request, if it gets none, or not the one that it names.
     is_room_a_lab: Whether the room that it names is unsuitable only because it is a lab.
     clashes: The other classes that its instructors would newly have at the same time.
+    violation: For `Conflict.FAILED_CHECK`, the harm that the row would do.
     """
 
     wish: ImportedRequest
@@ -114,6 +117,7 @@ class PreviewRow(NamedTuple):
     is_room_a_lab: bool = False
     clashes: Sequence[Clash] = ()
     unseated: int = 0
+    violation: Violation | None = None
 
     @property
     def request(self) -> ImportedRequest:
@@ -130,6 +134,13 @@ class PreviewRow(NamedTuple):
     def has_change_to_apply(self) -> bool:
         """Whether it differs from its bookings, and a conflict does not hold back the whole change."""
         return bool(self.former) and (self.is_amended or not self.conflict)
+
+    @property
+    def yields_to_replace(self) -> bool:
+        """Whether it has a conflict that `ImportOptions.replaces` lets the list win."""
+        if self.violation is not None:
+            return self.violation.is_waived_by_replace
+        return self.conflict is not None and self.conflict.can_be_overruled
 
     @property
     def has_room(self) -> bool:

@@ -39,6 +39,8 @@ class Conflict(StrEnum):
     """The row would change meetings of a term that has ended, or book its ended meetings again."""
     ACCOUNTS_UNKNOWN = "accounts_unknown"
     """The row names another instructor but no account, so the former instructor's account would keep the class."""
+    FAILED_CHECK = "failed_check"
+    """The section's rows would lose a meeting or an edit by hand; see `import_check`."""
 
     @property
     def can_be_overruled(self) -> bool:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any, Final
 
 from es.machine import Accepted, Decision, ReadResult
@@ -77,9 +77,19 @@ class DryRun:
         return self._machine.moment_at(self._now_us)
 
     def copy(self) -> DryRun:
-        machine = self._machine.fresh()
-        machine.restore(self._machine.to_plain())
-        return DryRun(machine, self._seq, self._now_us, self.faculties)
+        return self.checkpoint()()
+
+    def checkpoint(self) -> Callable[[], DryRun]:
+        """Return a function that makes a copy with the present state. Most of the work waits until it is called."""
+        saved = self._machine.to_plain()
+        seq = self._seq
+
+        def restore() -> DryRun:
+            machine = self._machine.fresh()
+            machine.restore(saved)
+            return DryRun(machine, seq, self._now_us, self.faculties)
+
+        return restore
 
     def term(self, term_name: str) -> Term:
         """Return an open term, or an empty one with the rooms and dates that its first request would give it."""

@@ -182,12 +182,15 @@ def test_exceptions_follow_the_new_hours_of_a_replacement(registrar):
     assert sorted(meetings(registrar))[:3] == ["2026-10-07 8", "2026-10-20 10", "2026-10-28 8"]
 
 
-def test_move_that_a_replacement_cannot_keep_is_named(registrar):
+def test_move_that_a_replacement_cannot_keep_is_a_conflict_until_it_is_overruled(registrar):
     registrar.send("Art,A,35,Mo 8-10,,1", LABS)
     add_exceptions(registrar)
     registrar.book("Law A", 20, "TU 10:00-12:00")
     registrar.book("Bio A", 80, "TU 10:00-12:00")
+    before = meetings(registrar)
     registrar.send("Art,A,20,Mo 8-10,,2", LABS, since=TODAY, **ASKING)
+    assert (registrar.kinds(), meetings(registrar)) == (["conflicting"], before)
+    registrar.send("Art,A,20,Mo 8-10,,2", LABS, since=TODAY, overruled=frozenset({0}), **ASKING)
     text = " ".join(registrar.report.rows[0].meetings)
     assert "2026-10-19 8" in meetings(registrar) and "October 19" in text and "October 20" in text
 
