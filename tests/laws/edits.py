@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import NamedTuple
 
+from projections.rooms.planning.matching.meeting_edits import listed_meetings
 from tests.laws.timetable import DETAILS, PEOPLE, ROOM, SIZE, TIME, week_of
 
 HOURS, NEEDS = "weekly hours", "required features"
@@ -129,7 +130,7 @@ def _is_stated(change, fact):
     """Return whether a section's rows have the value that it was given by hand."""
     rows = change.sent_list.sections.get(fact.section, [])
     if fact.aspect == TIME:
-        return fact.value in change.wanted_times(rows)
+        return fact.value in change.wanted_times(rows) and not _stays_rescheduled(change, fact)
     if fact.aspect == HOURS:
         return bool(change.wanted_times(rows)) and TIME not in change.deviations(fact.section)
     if fact.aspect == ROOM and rows:
@@ -138,6 +139,15 @@ def _is_stated(change, fact):
         if not has_named_room:
             return False
     return {_stated_value(row, fact.aspect) for row in rows} == {fact.value}
+
+
+def _stays_rescheduled(change, fact):
+    """A further row that states a rescheduled meeting only matches it. The meeting remains an edit of its class."""
+    for meeting in change.facts_after.get(fact, ()):
+        booking = change.story.campus.history.booking_by_number(meeting.number)
+        if booking.origin and (fact.section, *meeting.time) in change.story.moved:
+            return meeting.time not in listed_meetings(booking.origin.times, booking.calendar)
+    return False
 
 
 def _stated_value(row, aspect):

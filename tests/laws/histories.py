@@ -9,6 +9,7 @@ from random import Random
 from typing import NamedTuple
 
 from tests.laws.campus import ID_SOURCE, OPENING_TIME, ROOM_LIST, SETTINGS, SETUP
+from tests.laws.check_law import stops_are_needed
 from tests.laws.exceptions import EXCEPTIONS
 from tests.laws.exceptions.case import Case
 from tests.laws.generator import Generator
@@ -17,8 +18,10 @@ from tests.laws.sampled_laws import SAMPLED_LAWS
 from tests.laws.story import Change, Story
 from tests.laws.use_cases import NoSuchMeeting
 
-ALL_LAWS = LAWS | SAMPLED_LAWS
+ALL_LAWS = LAWS | {"check": stops_are_needed} | SAMPLED_LAWS
 SAMPLED_SHARE = 0.3
+PROGRESS_LAWS = "effect", "conflict", "last_list"
+"""The laws that demand that a section follows its rows."""
 
 _SCRIPT_START = f"""\
 export {" ".join(f"{name}={value}" for name, value in SETTINGS.items())}
@@ -44,7 +47,10 @@ class Failure(NamedTuple):
 
 
 class History:
-    """Steps and their checks, up to the first `failure`. `accepted` counts the steps that logged something."""
+    """Steps and their checks, up to the first `failure`.
+
+    `accepted` counts the steps that logged something, and `stopped_count` the sections that an import's check stopped.
+    """
 
     def __init__(self, empty_campus, *, allows_known_faults=True):
         ID_SOURCE.seed("steps")
@@ -52,6 +58,7 @@ class History:
         self.tried, self.accepted, self.exceptions = Counter(), Counter(), Counter()
         self.allows_known_faults, self.shell_lines = allows_known_faults, []
         self.laws = ALL_LAWS
+        self.stopped_count = 0
         self._skipped = set()
 
     def play_random(self, seed, generator_class=Generator):
@@ -106,6 +113,7 @@ class History:
         law = "no crash"
         try:
             change.run()
+            self.stopped_count += len(change.stops)
             for law in laws:
                 self.story.campus.connect()  # the previous law may have worked on a copy
                 for violation in self.laws[law](change):
@@ -121,6 +129,8 @@ class History:
 
     def _judge(self, law, case):
         if not case.shares_room and case.sections & self._skipped:
+            return
+        if law in PROGRESS_LAWS and case.is_stopped:  # the law `check` decides whether that was right
             return
         for exception in EXCEPTIONS:
             is_allowed = self.allows_known_faults or not exception.is_known_fault

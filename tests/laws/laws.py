@@ -13,19 +13,21 @@ from typing import NamedTuple
 from nodes.config.mail import MailConfig
 from ops.lists.tables.result_columns import ROOM_SEPARATOR
 from ops.services.bookings.denials import find_offers
+from ops.text.reasons import ROW_MISSING
 from ops.text.translations import get_translations
 from ops.web.mail.messages import draft_messages
 from ops.web.rooms.pages.bookings.request_page import booking_history_entries
 from ops.web.views.booking_advice import describe_room_problems, placement_context
-from projections.rooms.history.store import DENIED
+from projections.rooms.domain.meeting_times import hour_texts
+from projections.rooms.history.store import DENIED, RELEASED
 from projections.rooms.queries.clashes import clashes_of_booking
 from projections.rooms.queries.request_schedules import schedule_of
 from projections.rooms.queries.visibility import UNRESTRICTED
 from tests.laws.campus import TERM, run_command
-from tests.laws.course_list import section_of_row, times_of_row
-from tests.laws.edits import MOVES, NEW_BOOKINGS
+from tests.laws.course_list import section_of_row, times_of, times_of_row
+from tests.laws.edits import HOURS, MOVES, NEW_BOOKINGS
 from tests.laws.free_rooms import can_be_seated
-from tests.laws.timetable import ROOM, TIME, differences, partners_of, week_of
+from tests.laws.timetable import PEOPLE, ROOM, SIZE, TIME, differences, partners_of, week_of
 
 MAIL = MailConfig("", "", "", domain="example.edu", language="en", faculties={1: "1@example.edu", 2: "2@example.edu"})
 ENGLISH = get_translations("en")
@@ -58,13 +60,37 @@ def _is_named(change, difference):
         return False
     if aspect in action.aspects.get(section, ()):
         return True
+    if aspect == TIME and _has_lost_only_unlisted_groups(change, section, day):
+        return True
     partners = partners_of({section}, change.before, change.after) - {section}
     if any(map(action.aspects.get, partners)):
+        return True
+    if aspect == SIZE and any(_has_unapplied_size(change, partner) for partner in partners):
         return True
     if change.kind != "swap_meeting" or aspect != ROOM:
         return False
     swapped = [each for each in change.before if each.section in action.aspects and each.day == day]
     return any(one.overlaps(*other.time) for one in swapped for other in change.before if other.section == section)
+
+
+def _has_lost_only_unlisted_groups(change, section, day):
+    """`--release-missing` names a parallel group whose row left an earlier list, which lacked that option."""
+    listed = change.sent_list
+    if not listed or "--release-missing" not in listed.options:
+        return False
+    stated = Counter(time for row in listed.sections.get(section, ()) for time in times_of_row(row) if time[0] == day)
+    before, after = (
+        Counter(each.time for each in side if (each.section, each.day) == (section, day))
+        for side in (change.before, change.after)
+    )
+    return bool(stated) and before > after == stated
+
+
+def _has_unapplied_size(change, section):
+    """A row that was refused earlier still names its enrollment, which is a part of its cross-listed class's."""
+    rows = change.sent_list.sections.get(section, ()) if change.sent_list else ()
+    size = max((each.size for each in change.coming(change.before, section)), default=0)
+    return any((row.get("Students") or 0) > size for row in rows)
 
 
 def ended_meetings_stay(change):
@@ -107,6 +133,8 @@ def edits_stay(change):
 def _is_protected(change, fact, kind):
     if "--replace" in change.sent_list.options:  # it overrides fields, but not the single meetings of a class
         return fact.aspect == TIME and kind == "reschedule" and change.sent_list.kind == "classes"
+    if fact.aspect == PEOPLE and _replaces_listed_instructor(change, fact):
+        return False
     if fact.aspect != ROOM:
         return kind != "undo_correction"  # it may bring back an earlier list's value
     # Nobody chose the room that follows from a closure or a new size, and a move into the row's room obeys the list.
@@ -114,13 +142,45 @@ def _is_protected(change, fact, kind):
     return kind in MOVES and not named_rooms.issuperset(fact.value)
 
 
+def _replaces_listed_instructor(change, fact):
+    """A list with new instructors decides about the meetings that were given to one whom it had named itself."""
+    old, new = (
+        {row["accounts"] for row in rows.get(fact.section, ()) if row.get("accounts")}
+        for rows in (change.story.rows, change.sent_list.sections)
+    )
+    return bool(fact.value) and old.issuperset(fact.value) and bool(new - old)
+
+
+def _is_released_part(change, meeting):
+    """Return whether a meeting's booking was one of several, or of another kind of room, and has left the list."""
+    booking = change.story.campus.history.booking_by_number(meeting.number)
+    if booking.state != RELEASED or booking.ending_step().reason != ROW_MISSING:
+        return False
+    has_other_parts = any(each.number != meeting.number for each in change.coming(change.before, meeting.section))
+    rows = change.sent_list.sections.get(meeting.section, ())
+    return has_other_parts or all("Labs" in row and bool(row["Labs"]) != bool(booking.parameters.labs) for row in rows)
+
+
+def _continues(change, meeting, later):
+    """Another booking of the section never had a meeting's edits. A further row at other hours has one of its own."""
+    if later.number == meeting.number or later.number < change.first_seq:
+        return later.number == meeting.number
+    history = change.story.campus.history
+    is_further_row = not history.booking_by_number(later.number).replaced_bookings
+    keeps_booking = history.booking_by_number(meeting.number).state != RELEASED
+    return later.time == meeting.time or not (is_further_row and keeps_booking)
+
+
 def _still_applies(change, fact, meeting):
     """Return whether the class still has the meeting that an edit was made for."""
+    if _is_released_part(change, meeting):
+        return False
+    # Weekly hours that begin later are no edit of the meetings before then.
+    if fact.aspect == HOURS and not any(meeting.time in times_of(text.title()) for text in hour_texts(fact.value)):
+        return False
     meetings = change.coming(change.after, fact.section)
-    # Another booking of the section, such as one by hand, never had the edit.
-    successors = [each for each in meetings if each.number == meeting.number or each.number >= change.first_seq]
     if fact.aspect != TIME:
-        return any(each.day == meeting.day for each in successors)
+        return any(each.day == meeting.day and _continues(change, meeting, each) for each in meetings)
     rows = change.sent_list.sections.get(fact.section, [])
     is_week_listed = any(week_of(day) == fact.week for day, _, _ in change.wanted_times(rows))
     # New weekly hours absorb a rescheduled meeting that they overlap.
@@ -290,15 +350,41 @@ def lists_are_complete(change):
             weeks = {week_of(day) for day, _, _ in change.wanted_times(rows)}
             if has_vanished and weeks - change.story.edits.irregular_weeks(section):
                 yield Violation(f"{section} is listed, but has neither a room nor a place under Today", section)
+            for meeting in _lost_meetings(change, section, rows):
+                yield Violation(f"{meeting} is still listed, but gone", section, meeting)
             if change.after_crash is not None:
                 sides = change.before, change.after_crash, change.after
                 before, between, after = ({each.time for each in change.coming(side, section)} for side in sides)
-                if lost := (before & after) - between:
+                lost = (before & after) - between
+                # A class without a room need only stay under *Today* until the list is sent again.
+                if between:
+                    lost &= {each.time for each in change.coming(change.before, section) if each.rooms}
+                if lost:
                     yield Violation(f"{section} lost meetings while its import was interrupted", section, lost)
         for section in sorted(change.story.missing_from(listed)) if "--release-missing" in listed.options else ():
+            if _has_only_make_ups(change, section):
+                continue
             faculties = listed.covered_faculties(section)  # another faculty may have a section of this name
             if any(change.story.faculty_of(each) in faculties for each in change.coming(change.after, section)):
                 yield Violation(f"{section} has left the list, but still meets", section)
+
+
+def _lost_meetings(change, section, rows):
+    """Overlapping rows may become one longer meeting. In an edited week, the row may be another parallel group's."""
+    edits = change.story.edits.in_force({section}, change.story.today)
+    edited_weeks = {fact.week for fact, _ in edits if fact.aspect == TIME}
+    wanted = change.wanted_times(rows)
+    remaining = change.coming(change.after, section)
+    for meeting in change.coming(change.before, section):
+        is_due = meeting.rooms and meeting.time in wanted and week_of(meeting.day) not in edited_weeks
+        if is_due and not any(each.overlaps(*meeting.time) for each in remaining):
+            yield meeting
+
+
+def _has_only_make_ups(change, section):
+    """A list may omit a class whose own dates are over. A meeting that was moved beyond them stays."""
+    is_over = not change.wanted_times(change.story.rows[section])
+    return is_over and all((section, *each.time) in change.story.moved for each in change.coming(change.after, section))
 
 
 def seats_are_kept(change):

@@ -84,6 +84,7 @@ def last_list_decides(change):
     def comparable(timetable):
         meetings = [each for each in change.coming(timetable) if each.day not in story.holidays]
         meetings = [each for each in meetings if week_of(each.day) not in story.edits.irregular_weeks(each.section)]
+        meetings = [each for each in meetings if not change.is_after_last_day(each.section, each.day)]
         return [each._replace(rooms=(), details=()) for each in meetings if each.section in listed.sections]
 
     yield from _violations(

@@ -14,6 +14,7 @@ from tests.laws.edits import Edits, read_facts
 from tests.laws.free_rooms import WITH_COMPUTERS
 from tests.laws.memory_server import crashing_after
 from tests.laws.short_courses import find_short_courses
+from tests.laws.stops import recording_stops
 from tests.laws.timetable import (
     ASPECTS,
     DETAILS,
@@ -58,6 +59,7 @@ class Story:
     - `waived_rooms`: by section, the rooms that its rows named when a list began to keep rooms, and still name
     - `unfinished`: the sections whose latest list had a refused row, or was undone
     - `short_courses`: the sections that ever had a row which counts as an exam
+    - `last_days`: by section, the last day that was set by hand, even if that removed no meeting
     - `taught`: the sections that ever had an instructor, each with its faculty
     """
 
@@ -71,6 +73,7 @@ class Story:
         self.earlier_rows = defaultdict(list)
         self.cancelled, self.moved, self.undoable = [], set(), {}
         self.waived_rooms, self.unfinished = defaultdict(set), set()
+        self.last_days = {}
         self.taught, self.has_rules, self.offer_ids = set(), False, set()
 
     @property
@@ -175,6 +178,8 @@ class Story:
             ]
         elif change.kind == "reschedule":
             self.moved |= {(each.section, *each.time) for each in change.after if each not in change.before}
+        elif change.kind == "change_last_day":
+            self.last_days[change.step["meeting"][0]] = change.action.words[3]
         elif change.kind == "close_room":
             self.displaced[change.action.words[2]] |= change.action.aspects.keys()
         elif change.kind == "accept_offer":
@@ -183,7 +188,10 @@ class Story:
 
 
 class Change:
-    """A step that has been carried out. Its `story` does not include it yet."""
+    """A step that has been carried out. Its `story` does not include it yet.
+
+    `stops` has the sections that the import's own check has stopped, each with the violation that it found.
+    """
 
     def __init__(self, story, step):
         self.story, self.step, self.kind = story, step, step["kind"]
@@ -199,7 +207,8 @@ class Change:
             with crashing_after(self.action.crashes_after):
                 self.action.run()
             self.after_crash = read_timetable(campus.history)
-        self.outcome = self.action.run()
+        with recording_stops() as self.stops:
+            self.outcome = self.action.run()
         self.events = [entry.type for batch in campus.driver.batches[self._batch_count :] for entry in batch.entries]
         self.after = read_timetable(campus.history) if self.events else self.before
         self.differences = differences(self.before, self.after)
@@ -269,6 +278,7 @@ class Change:
         wanted = self.wanted_times(rows)
         keeps_weeks = {"Weeks", "Dates"}.isdisjoint(listed.columns) and story.had_value(section, "Weeks")
         wrong_times = booked - wanted if keeps_weeks else booked ^ wanted
+        wrong_times -= {time for time in wanted - booked if self.is_after_last_day(section, time[0])}
         in_breaks = {time for time in times_in_breaks(rows, story.holidays) if time[0] > story.today}
         wrong_times |= {time for time in in_breaks if (section, time) not in self._times_after}
         found = set()
@@ -293,6 +303,15 @@ class Change:
                 )
             )
         return found
+
+    def is_after_last_day(self, section, day):
+        """Return whether a class still has the last day that was set by hand, and ends before `day`."""
+        last_day = self.story.last_days.get(section)
+        if last_day is None or day <= last_day:
+            return False
+        numbers = {each.number for each in self.after if each.section == section}
+        bookings = map(self.story.campus.history.booking_by_number, numbers)
+        return any(each.requirements.last == str(last_day) for each in bookings)
 
 
 def _deviations_at_one_time(rows, meetings, is_alone, keeps_rooms):

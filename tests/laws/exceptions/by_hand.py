@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from tests.laws.campus import SEATS
 from tests.laws.edits import HOURS
 from tests.laws.exceptions.table import allows
 from tests.laws.free_rooms import WITH_COMPUTERS, free_rooms
@@ -45,27 +44,13 @@ def _(case):
     new_times = {each.time for each in meetings} - {each.time for each in case.before}
     size = max(each.size for each in meetings)
     is_replaced = all(each.number != edited.number for each in meetings)
-    is_too_small = size > edited.seats and (new_times or size > edited.size or is_replaced)
+    has_other_times = {each.time for each in meetings} != {each.time for each in case.change.coming(case.before)}
+    is_too_small = size > edited.seats and (has_other_times or size > edited.size or is_replaced)
     was_lab = bool(case.booking_before(edited).parameters.labs)
     has_new_kind = any(bool(row.get("Labs", was_lab)) != was_lab for row in case.rows)
     if is_too_small or has_new_kind or (needs and set(edited.rooms) - WITH_COMPUTERS):
         return True
     occupied = [*case.change.before, *case.change.after]
-    free = free_rooms(case.change, new_times, occupied, ignored=case.sections, is_lab="Lab" in edited.rooms)
+    classmates = {case.section, *case.partners}
+    free = free_rooms(case.change, new_times, occupied, ignored=classmates, is_lab="Lab" in edited.rooms)
     return not free.issuperset(edited.rooms)
-
-
-@allows("named edits", "a replacement keeps a rescheduled meeting only if a second room is free")
-def _(case):
-    coming = case.change.coming(case.after)
-    if case.aspect != TIME or not case.listed or not any(each.number >= case.change.first_seq for each in coming):
-        return False
-    size = max(each.size for each in coming)
-    occupied = [*case.change.before, *case.change.after]
-    for meeting in case.change.coming(case.before):
-        if (case.section, *meeting.time) in case.story.moved and not case.change.has(meeting):
-            needs = case.booking_before(meeting).requirements.needs
-            rooms = free_rooms(case.change, [meeting.time], occupied, needs=needs)
-            if all(SEATS[room] < size for room in rooms):
-                return True
-    return False

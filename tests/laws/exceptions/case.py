@@ -32,6 +32,10 @@ class Case:
             found = partners_of(found.union(*map(listed.possible_partners, found)) if listed else found, *sides)
 
     @property
+    def is_stopped(self):
+        return self.section in self.change.stops
+
+    @property
     def class_rows(self):
         return [row for section in self.sections for row in self.listed_rows(section)]
 
