@@ -107,7 +107,7 @@ def _row_kind_heading(kind: RowKind, preview: ListPreview) -> str:
         return f"Missing from the list ({effect})"
     if kind == RowKind.CHANGED:
         return "Changed"
-    is_decidable = any(row.conflict and row.conflict.can_be_overruled for row in preview.rows)
+    is_decidable = any(row.yields_to_replace for row in preview.rows)
     return "Conflicting (--replace lets the list win)" if is_decidable else "Conflicting"
 
 
