@@ -360,6 +360,8 @@ class RowComparer:
                 if request := self._request_for_added_dates(row, booking):
                     return RowComparison(request, changes=changes)
                 return self.report_conflict(row, Conflict.RELEASED, [booking], changes)
+            if self._overlapping_manual_bookings(row):  # someone has booked the section again
+                return self._compare_new_row(row)
         elif self._is_settled_by_hand(row, booking):
             if booking.outcome.seq in (self._context.history.open_denials or ()) and self._context.follows_steps:
                 self.settled_denials[row.index] = booking.request.key
