@@ -27,11 +27,6 @@ def _(case):
     )
 
 
-@known_fault("complete", "the parts of a denied class reach Today one by one")
-def _(case):
-    return "interrupted" in case.text and not any(each.rooms for each in case.before if each.time in case.subject)
-
-
 @known_fault("cancelled", "a weekday that returns to a class has no cancellations")
 def _(case):
     if (case.section, *case.subject.time) in case.story.moved:
