@@ -34,13 +34,20 @@ def _earlier_exceptions_in_words(old: Series, new: Series, translate: Translatio
     """Describe what became of each cancelled or moved meeting of the old series."""
     phrase = partial(_exception_in_words, translate=translate)
     meetings = set(new.meetings)
+    was_dormant = old.dormant_cancellations
+    dormant = new.dormant_cancellations
     for original, successor in old.match_exceptions_to(new).items():
         actual = old.exceptions[original]
-        is_unaffected = successor == original and (actual is None or actual in meetings)
+        if original in was_dormant:
+            is_unaffected = original in dormant
+        else:
+            is_unaffected = successor == original and (actual is None or actual in meetings)
         if is_unaffected or not old.meets_on((actual or original).day):
             continue
         if actual is None and successor is not None and successor not in meetings:
             yield phrase("stays_cancelled", meeting=successor)
+        elif actual is None and original in dormant:
+            yield phrase("cancellation_kept", meeting=original)
         elif actual is None:
             yield phrase("cancellation_dropped", meeting=original)
         elif actual not in meetings:

@@ -6,7 +6,7 @@ stored schedule stays authoritative, so replay does not depend on this module. I
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import date, timedelta
@@ -60,7 +60,8 @@ class Series:
     - `pattern`: the weekly hours in force in each week, also outside the range
     - `days`: the range, as whole days. `Requirements` has the first day, last day and weeks that were stated last
     - `paused`: the days that were cancelled as a range, whatever the pattern becomes
-    - `exceptions`: for a regular meeting, the date and time that it was moved to, or None if it was cancelled
+    - `exceptions`: for a regular meeting, the date and time that it was moved to, or None if it was cancelled.
+      A cancellation is *dormant* while the pattern lacks its meeting, and applies again if that meeting returns
     - `added`, `cancelled_dates`: the meetings that replace none, and those of them that were cancelled
     - `restored`: the days that were taken out of `paused` for a restored meeting
     """
@@ -158,8 +159,15 @@ class Series:
         cancelled = {
             key for key, actual in self.exceptions.items() if actual is None and self._overlaps_times(self.days, key)
         }
+        cancelled -= self.dormant_cancellations
         meetings = (paused | cancelled | self.cancelled_dates).difference(self.meetings)
         return sorted(meeting for meeting in meetings if self.meets_on(meeting.day))
+
+    @property
+    def dormant_cancellations(self) -> frozenset[Occurrence]:
+        """The cancelled meetings that the pattern no longer has. They can be neither shown nor restored."""
+        cancelled = (key for key, actual in self.exceptions.items() if actual is None)
+        return frozenset(key for key in cancelled if not self._is_in_pattern(key))
 
     @property
     def restored_meetings(self) -> list[Occurrence]:
@@ -209,18 +217,36 @@ class Series:
         return self.with_pattern((*spans_outside(self.pattern, scope), *new_spans))
 
     def with_pattern(self, spans: Iterable[Span]) -> Series:
-        """Replace the pattern. Exceptions follow their meetings, and a moved meeting without a partner is added."""
+        """Replace the pattern. Exceptions follow their meetings.
+
+        Without a partner, a moved meeting is added, and the cancellation of the original time becomes dormant.
+        """
         series = replace(self, pattern=merged_spans(spans))
         exceptions = {}
         added = set(self.added)
+        unmatched = []
         for original, successor in self.match_exceptions_to(series).items():
             actual = self.exceptions[original]
             if successor is not None:
                 exceptions[successor] = actual
-            elif actual is not None:
+                continue
+            if actual is not None:
                 added.add(actual)
-        series = replace(series, exceptions=exceptions, added=frozenset(added))
+            if actual != original:
+                unmatched.append(original)
+        series = replace(series, exceptions=exceptions, added=frozenset(added)).with_dormant_cancellations(unmatched)
         return self._carry_restored_meetings_to(series)._without_overlaps()
+
+    def with_dormant_cancellations(self, meetings: Iterable[Occurrence]) -> Series:
+        """Replace the dormant cancellations. One that would suppress a meeting of the series is left out."""
+        former = self.dormant_cancellations
+        exceptions = {key: actual for key, actual in self.exceptions.items() if key not in former}
+        pattern_times = Times.of_spans(self.pattern)
+        for meeting in sorted(meetings):
+            is_outside_range = self._is_in_pattern(meeting) and not self._overlaps_times(self.days, meeting)
+            if is_outside_range or not self._overlaps_times(pattern_times, meeting):
+                exceptions[meeting] = None
+        return replace(self, exceptions=exceptions)
 
     def _carry_restored_meetings_to(self, new: Series) -> Series:
         """Let each gap in a pause follow its restored meeting to the pattern of `new`."""
@@ -230,7 +256,16 @@ class Series:
 
     def match_exceptions_to(self, new: Series) -> dict[Occurrence, Occurrence | None]:
         """Return the regular meeting of `new` that corresponds to each meeting with an exception, if there is one."""
-        return self.match_meetings_to(new, sorted(self.exceptions))
+        successors = self.match_meetings_to(new, sorted(self.exceptions))
+        taken = set(successors.values())
+        unmatched = [key for key in successors if successors[key] is None and self.exceptions[key] is None]
+        days = all_day_times((meeting.day for meeting in unmatched), self.calendar)
+        old_meetings = self.occurrences(spans_overlapping(self.pattern, days))
+        new_meetings = self.occurrences(spans_overlapping(new.pattern, days))
+        for original, successor in match_dormant_cancellations(unmatched, old_meetings, new_meetings).items():
+            if successor not in taken:
+                successors[original] = successor
+        return successors
 
     def match_meetings_to(self, new: Series, meetings: Sequence[Occurrence]) -> dict[Occurrence, Occurrence | None]:
         """Return the meeting of the pattern of `new` that corresponds to each regular meeting, if there is one."""
@@ -356,7 +391,11 @@ class Series:
     def as_dates(self) -> Series:
         """Return the same meetings as a booking for single dates."""
         return Series(
-            self.calendar, False, added=frozenset(self.meetings), cancelled_dates=frozenset(self.cancelled_meetings)
+            self.calendar,
+            False,
+            exceptions=dict.fromkeys(sorted(self.dormant_cancellations)),
+            added=frozenset(self.meetings),
+            cancelled_dates=frozenset(self.cancelled_meetings),
         )
 
     def _without_idle_moves(self) -> Series:
@@ -383,6 +422,15 @@ class Series:
 
 def pair_meetings(old: Iterable[Occurrence], new: Iterable[Occurrence]) -> dict[Occurrence, Occurrence]:
     """Pair old with new meetings one to one: on the same day by the nearest start, then the rest in order."""
+    old_meetings = set(old)
+    new_meetings = set(new)
+    pairs = _pair_on_same_day(old_meetings, new_meetings)
+    unpaired_old = sorted(old_meetings.difference(pairs))
+    unpaired_new = sorted(new_meetings.difference(pairs.values()))
+    return pairs | dict(zip(unpaired_old, unpaired_new, strict=False))
+
+
+def _pair_on_same_day(old: Iterable[Occurrence], new: Iterable[Occurrence]) -> dict[Occurrence, Occurrence]:
     unpaired_old = set(old)
     unpaired_new = set(new)
     candidates = product(sorted(unpaired_old), sorted(unpaired_new))
@@ -393,7 +441,18 @@ def pair_meetings(old: Iterable[Occurrence], new: Iterable[Occurrence]) -> dict[
             pairs[left] = right
             unpaired_old.remove(left)
             unpaired_new.remove(right)
-    return pairs | dict(zip(sorted(unpaired_old), sorted(unpaired_new), strict=False))
+    return pairs
+
+
+def match_dormant_cancellations(
+    cancelled: Collection[Occurrence], old: Iterable[Occurrence], new: Iterable[Occurrence]
+) -> dict[Occurrence, Occurrence]:
+    """Return the `new` meeting to which each dormant cancellation applies: one on its own day, at any hours.
+
+    The `old` meetings compete for the new ones, so that a day's other meeting can move without being cancelled.
+    """
+    pairs = _pair_on_same_day({*old, *cancelled}, new)
+    return {meeting: pairs[meeting] for meeting in cancelled if meeting in pairs}
 
 
 def whole_days_overlapping(times: Times) -> Times:

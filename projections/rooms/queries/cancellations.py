@@ -96,6 +96,7 @@ class CancelledMeetings:
         """The moved and added meetings that were cancelled among others, each with its original time if it has one."""
         series = self._series
         booked_times = Times.of_spans(series.to_schedule())
+        dormant = series.dormant_cancellations
         originals = {}
         for cancellation in self._cancellations:
             if not (cancellation.is_of_several and series.pattern):
@@ -106,7 +107,7 @@ class CancelledMeetings:
                 # The meeting may have been restored at its original time, or the weekly hours may have changed.
                 is_superseded = original is not None and series.exceptions.get(original, original) is not None
                 is_possible = series.meets_on(meeting.day) and not booked_times.overlaps(self.times_of(meeting))
-                if is_possible and not is_superseded:
+                if is_possible and not is_superseded and original not in dormant:
                     originals[meeting] = original
         return originals
 

@@ -59,9 +59,12 @@ def test_exceptions_follow_their_meetings_to_new_weekdays(with_exceptions):
 def test_exceptions_without_a_partner_are_named(with_exceptions):
     campus = with_exceptions
     cancelled, moved = apply(campus, amend(campus, hours=parse_meeting_times(MO_WE[:1])))[-2:]
-    assert "cancellation of Wednesday, October 21" in cancelled and "no longer applies" in cancelled
+    assert "cancellation of Wednesday, October 21" in cancelled and "applies again if" in cancelled
     assert "October 30" in moved and "in addition" in moved
     assert late_october(campus) == [19, 26, 30]
+    apply(campus, amend(campus, hours=parse_meeting_times(MO_WE)))
+    assert late_october(campus) == [19, 26, 30]
+    assert editor(campus).cancelled_meetings[0].day == october(21)
 
 
 def test_moved_meeting_that_new_hours_overlap_is_named_as_dropped(with_exceptions):
