@@ -11,11 +11,11 @@ from typing import Any, Final
 
 from projections.rooms.commands import Amendment
 from projections.rooms.decisions.field_validation import format_field_name, name_on_wire
-from projections.rooms.domain.date_scope import DateScope
+from projections.rooms.domain.date_scope import WHOLE, DateScope
 from projections.rooms.domain.instructors import amend_instructors, carry_instructors
 from projections.rooms.domain.limits import DATES_MAX, WEEKS_MAX
 from projections.rooms.domain.meeting_times import Hours, spans_of, week_mask
-from projections.rooms.domain.periods import ALWAYS
+from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.requested_dates import (
     all_day_times,
     day_in_term,
@@ -38,6 +38,7 @@ from projections.rooms.domain.term_calendar import (
     TermCalendar,
     is_weekly,
     parse_date,
+    requested_times,
     times_within_term,
 )
 
@@ -85,10 +86,13 @@ def apply_amendment_or_cancel(
         new = new._replace(**{name: getattr(old, name) for name in _UNTIMED_FIELDS})
         if old.assignments:
             new = carry_instructors(old, new, calendar)
+        if old.earlier_seats:
+            new = _carry_enrollment(old, new, calendar)
     if amendment.accounts is not None:
         new = amend_instructors(new, amendment.accounts, amendment.assignments, scope, calendar)
     if amendment.seats is not None:
-        new = _with_seats(new, amendment.seats, scope, calendar)
+        seats_scope = WHOLE if _covers_all_dates(scope, old, calendar) else scope
+        new = _with_seats(new, amendment.seats, seats_scope, calendar)
     if amendment.details is not None:
         details = dict(old.details) | dict(amendment.details)
         new = new._replace(details=tuple(sorted((name, text) for name, text in details.items() if text)))
@@ -105,6 +109,33 @@ def _with_changed_meetings(
     if amendment.cancels or amendment.dates:
         return _with_replaced_meetings(old, amendment.dates or (), scope, calendar)
     return _with_changed_series(old, amendment, scope, calendar)
+
+
+def _dated_meetings(requirements: Requirements, calendar: TermCalendar | None) -> Times:
+    """Return the meetings of a booking for single dates, or NEVER for any other booking."""
+    if calendar is None or not requirements.hours or is_weekly(requirements.times):
+        return NEVER
+    return requested_times(calendar, requirements.times)
+
+
+def _covers_all_dates(scope: DateScope, requirements: Requirements, calendar: TermCalendar | None) -> bool:
+    """Return whether a scope has every meeting of a booking for single dates, and so means the booking itself."""
+    meetings = _dated_meetings(requirements, calendar)
+    return bool(meetings) and not meetings - scope.times
+
+
+def _carry_enrollment(old: Requirements, new: Requirements, calendar: TermCalendar | None) -> Requirements:
+    """Let an enrollment that is stored by date move with a booking for single dates, if all its meetings have it."""
+    if calendar is None:
+        return new
+    old_days = {meeting.day for meeting in calendar.occurrences(_dated_meetings(old, calendar))}
+    new_days = {meeting.day for meeting in calendar.occurrences(requested_times(calendar, new.times))}
+    enrollments = set(map(old.seats_on, old_days))
+    # A date that is merely added gets the enrollment that was stated for its day.
+    has_moved = bool(old_days - new_days and new_days - old_days)
+    if has_moved and len(enrollments) == 1:
+        return new._replace(seats=enrollments.pop(), earlier_seats=())
+    return new
 
 
 def _with_seats(

@@ -168,6 +168,15 @@ class Section:
         cancelled = {meeting for meeting in regular if not self.exceptions.get(meeting)} | self.cancelled_dates
         return on_days(cancelled - self.planned, term.days(skips_breaks=self.skips_breaks))
 
+    @property
+    def dormant(self):
+        """The cancelled meetings that the pattern no longer has."""
+        return {key for key, actual in self.exceptions.items() if not actual and key not in self.pattern}
+
+    def single_dates(self, term):
+        """Return the days of a booking for single dates, or none for a series."""
+        return set() if self.skips_breaks or self.is_all_week else {meeting.day for meeting in self.meetings(term)}
+
     def has_met(self, term, today):
         return term.is_running(today) and any(meeting.day < today for meeting in self.meetings(term))
 
@@ -257,7 +266,7 @@ class Section:
         removed = {only} if only else on_days(self.meetings(term), days)
         if removed == self.meetings(term):
             return self.as_dates(meetings)
-        section = self if self.skips_breaks else self.as_dates(self.meetings(term), self.cancelled_meetings(term))
+        section = self if self.skips_breaks else self._listed(term)
         originals = {actual: key for key, actual in section.exceptions.items()}
         if len(days) == 1 or not section.pattern:
             section = section.cancelling({only} if only else on_days(section.planned, days))
@@ -295,12 +304,22 @@ class Section:
             )
             return pair(old, new).get(key)
 
-        exceptions, added = {}, set(self.added)
+        exceptions, added, unmatched = {}, set(self.added), set()
         for key, actual in self.exceptions.items():
             if partner := partner_of(key):
                 exceptions[partner] = actual
-            elif actual:
+            elif key != actual:
+                unmatched.add(key)
+            if actual and not partner:
                 added.add(actual)
+        # A cancellation without a partner waits for a meeting on its own day.
+        cancelled = {key for key in unmatched if not self.exceptions[key]}
+        for key in unmatched:
+            same_day = pair(on_days(self.pattern | cancelled, {key.day}), on_days(pattern, {key.day}))
+            if key in cancelled and key in same_day and same_day[key] not in exceptions:
+                exceptions[same_day[key]] = None
+            elif not any(overlap(key, other) for other in pattern):
+                exceptions[key] = None
         restored = set(map(partner_of, on_days(self.regular, self.restored_days))) - {None}
         section = replace(self, pattern=pattern, exceptions=exceptions, added=frozenset(added))
         section = replace(section, paused=self.paused | self.restored_days, restored_days=frozenset())
@@ -349,7 +368,11 @@ class Section:
     def _listed_unless_series(self, term):
         if self.skips_breaks or not self.irregular or not self.pattern:
             return self
-        return self.as_dates(self.meetings(term), self.cancelled_meetings(term))
+        return self._listed(term)
+
+    def _listed(self, term):
+        section = self.as_dates(self.meetings(term), self.cancelled_meetings(term))
+        return replace(section, exceptions=dict.fromkeys(self.dormant))
 
     def _without_idle_moves(self):
         days = self.running - self.paused
@@ -377,6 +400,17 @@ class Model:
 
     def copy(self):
         return Model(self.today, dict(self.terms), dict(self.sections), dict(self.rooms), dict(self.closed))
+
+    def with_amended(self, name, new):
+        """Return a copy with a changed section. An enrollment that all its single dates share moves with them."""
+        old, term = self.sections[name], self.terms[new.term]
+        old_days, new_days = old.single_dates(term), {meeting.day for meeting in new.meetings(term)}
+        enrollments = {old.seats[day] for day in old_days}
+        if old_days - new_days and new_days - old_days and len(enrollments) == 1:
+            new = replace(new, seats=dict.fromkeys(DAYS, enrollments.pop()))
+        model = self.copy()
+        model.sections[name] = new
+        return model
 
     def meetings(self, name):
         section = self.sections[name]

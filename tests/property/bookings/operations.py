@@ -160,7 +160,11 @@ class Operations:
     def amend_seats(self):
         name = self._section()
         section, scope, seats = self._model.sections[name], self._scope_of(name), self._choice(ENROLLMENTS)
-        amended = replace(section, seats=section.seats | dict.fromkeys(self._days(name, scope), seats))
+        days = self._days(name, scope)
+        dates = section.single_dates(self._model.terms[section.term])
+        amended = replace(
+            section, seats=section.seats | dict.fromkeys(DAYS if dates and dates <= days else days, seats)
+        )
         return self._amendment(name, scope, amended, seats=seats)
 
     def amend_details(self):
@@ -255,9 +259,7 @@ class Operations:
         return BookingEditor(self._campus.booking(name), self._campus.correction(self._model.sections[name].term))
 
     def _edit(self, name, command, amended, days):
-        expected = self._model.copy()
-        expected.sections[name] = amended
-        return Operation(command, expected, room_rules.amended(name, days), days)
+        return Operation(command, self._model.with_amended(name, amended), room_rules.amended(name, days), days)
 
     def cancel_meetings(self):
         name = self._section(lambda _, section: not section.is_all_week)
@@ -377,9 +379,8 @@ class Operations:
 
     def _amendment(self, name, scope, amended, **values):
         command = self._editor(name).build_amendment(to_scope(scope), **values)
-        expected = self._model.copy()
-        expected.sections[name] = amended
-        return Operation(command, expected, room_rules.amended(name, self._days(name, scope)), _stated_days(scope))
+        rule = room_rules.amended(name, self._days(name, scope))
+        return Operation(command, self._model.with_amended(name, amended), rule, _stated_days(scope))
 
     def _other_series_days(self, name, scope, bounds, stated_days, **values):
         section = self._model.sections[name]
