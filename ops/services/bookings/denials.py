@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
-from datetime import date
 from typing import Final
 
 from nodes.rooms import principals
 from nodes.rooms.wire.schema import ProgramRequest
-from ops.config.time_zone import now
+from ops.config.time_zone import current_moment
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.release import BookingRelease, plan_release
 from ops.services.imports.term_for_import import inherit_denied_row_origin
 from ops.services.plans import Actor, CommandPlan
 from ops.services.terms.term_dates import find_term_calendar
 from projections.rooms.commands import CorrectPlacements, Release
+from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.origin import short_digest
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.booking import Booking
@@ -21,7 +21,7 @@ from projections.rooms.history.store import CONFIRMED, DENIED, RequestHistory
 from projections.rooms.queries.explanations import build_explanation
 from projections.rooms.queries.pending_decisions import denial_replaced_by
 from projections.rooms.queries.shortfalls import Remedy, RemedyKind, shortfall_of, smaller_rooms_for
-from projections.rooms.queries.upcoming import first_remaining_day, remaining_requirements
+from projections.rooms.queries.upcoming import first_remaining_day, remaining_requirements, without_ended_meetings
 
 BOOKABLE_KINDS: Final = (RemedyKind.ASK_AGAIN, RemedyKind.OTHER_TIME, RemedyKind.FEWER_ROOMS, RemedyKind.SEVERAL_ROOMS)
 """The remedies that can be booked. Doing without a feature is only advice: it changes what the class needs."""
@@ -36,12 +36,6 @@ def plan_dismissal(actor: Actor, key: tuple[int, str], term: str, attempt: Attem
     return CommandPlan(attempt.empty_correction(term, role, 0)._replace(dismisses=(key,)), role)
 
 
-def first_day_for_remedies(history: RequestHistory, booking: Booking) -> date:
-    time = now()
-    calendar = find_term_calendar(history, booking.term.name, {})
-    return first_remaining_day(booking.hours, calendar, time.date(), time.hour * 60 + time.minute)
-
-
 def remedy_form_key(remedy: Remedy) -> str:
     """Identify a remedy, so that exactly the rooms and times that the user saw are booked."""
     return short_digest(repr(remedy))
@@ -50,9 +44,15 @@ def remedy_form_key(remedy: Remedy) -> str:
 def find_offers(history: RequestHistory, denied: Booking) -> dict[str, Remedy]:
     """Return the remedies that can be booked for a denied request, by their keys."""
     reason = build_explanation(history, denied.number)
-    first_day = first_day_for_remedies(history, denied)
-    remedies = shortfall_of(history, denied.number, reason, first_day).remedies
+    now = current_moment()
+    remedies = shortfall_of(history, denied.number, reason, now.day, now.minute).remedies
     return {remedy_form_key(remedy): remedy for remedy in remedies if remedy.kind in BOOKABLE_KINDS}
+
+
+def find_smaller_rooms(history: RequestHistory, denied: Booking) -> list[Room]:
+    """Return the rooms that an operator can choose with the offer SMALLER_ROOM."""
+    now = current_moment()
+    return smaller_rooms_for(history, denied.number, now.day, now.minute)
 
 
 def find_remedy(history: RequestHistory, denied: Booking, key: str, room_id: str = "") -> Remedy | None:
@@ -61,15 +61,18 @@ def find_remedy(history: RequestHistory, denied: Booking, key: str, room_id: str
         return None
     if key != SMALLER_ROOM:
         return find_offers(history, denied).get(key)
-    free_rooms = smaller_rooms_for(history, denied.number, first_day_for_remedies(history, denied))
+    free_rooms = find_smaller_rooms(history, denied)
     return Remedy(RemedyKind.ASK_AGAIN, [room_id]) if any(room.id == room_id for room in free_rooms) else None
 
 
 def remedy_requirements(history: RequestHistory, denied: Booking, remedy: Remedy) -> Requirements:
     """Return the requirements for a denied section's remaining meetings, at the remedy's times."""
     calendar = find_term_calendar(history, denied.term.name, {})
-    first_day = first_day_for_remedies(history, denied)
+    now = current_moment()
+    first_day = first_remaining_day(denied.hours, calendar, now.day, now.minute)
     requirements = remedy.applied_to(remaining_requirements(denied.requirements, calendar, first_day))
+    if remedy.hours:
+        requirements = without_ended_meetings(requirements, calendar, now)
     if requirements.dates:  # the servers derive the hours and weeks of a list of dates
         requirements = requirements._replace(hours=(), weeks=0)
     return requirements._replace(schedule=())

@@ -8,7 +8,7 @@ from urllib.parse import urlencode
 
 from nodes.rooms import principals
 from ops.config.time_zone import today
-from ops.services.bookings.denials import BOOKABLE_KINDS, first_day_for_remedies, may_undo_placement, remedy_form_key
+from ops.services.bookings.denials import BOOKABLE_KINDS, find_smaller_rooms, may_undo_placement, remedy_form_key
 from ops.text.dates import dates_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.shortfalls import remedy_in_words
@@ -24,7 +24,7 @@ from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, DENIED, RequestHistory
 from projections.rooms.queries.pending_decisions import denial_replaced_by, replacement_of
 from projections.rooms.queries.request_schedules import Schedule
-from projections.rooms.queries.shortfalls import Remedy, RemedyKind, smaller_rooms_for
+from projections.rooms.queries.shortfalls import Remedy, RemedyKind
 
 
 class Offer(NamedTuple):
@@ -63,7 +63,7 @@ def placement_context(history: RequestHistory, booking: Booking, person: SignedI
     is_denied = booking.state == DENIED
     offers_smaller_room = False
     if is_denied and person is not None and person.operator is not None:
-        offers_smaller_room = bool(smaller_rooms_for(history, booking.number, first_day_for_remedies(history, booking)))
+        offers_smaller_room = bool(find_smaller_rooms(history, booking))
     may_change = person is not None and person.actor_for_faculty(booking.faculty_id) is not None
     denial = None if is_denied else denial_replaced_by(history, booking)
     return {

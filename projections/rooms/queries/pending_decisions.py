@@ -13,6 +13,7 @@ from projections.rooms import events
 from projections.rooms.domain.catalog import LAB, Catalog, Room, positions_in
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.instructors import taught_meetings
+from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
 from projections.rooms.domain.placements import whole_meetings
 from projections.rooms.domain.requested_dates import seats_during, times_by_enrollment
@@ -26,7 +27,7 @@ from projections.rooms.queries.availability import Availability
 from projections.rooms.queries.denial_trace import DenialTrace
 from projections.rooms.queries.placements import PlacedSection, PlacementQuery, RoomShortage
 from projections.rooms.queries.room_uses import RoomUse, occupants, uses_in_other_terms
-from projections.rooms.queries.upcoming import first_remaining_day
+from projections.rooms.queries.upcoming import are_meetings_over, first_remaining_day
 
 NO_ROOM: Final = "no_room"
 SOME_DATES: Final = "no_room_on_some_dates"
@@ -132,7 +133,9 @@ def pending_decisions(
         if section.kind in (NO_ROOM, SOME_DATES) and not (section.granted or section.unseated):
             first_day = first_remaining_day(section.when.hours, calendar, today, minute)
             free_mask = free_during(section.when.times & (calendar.days(first_day) if calendar else ALWAYS))
-            section = section._replace(free_rooms=_choose_free_rooms(history, section, availability.catalog, free_mask))
+            if not are_meetings_over(section.when.hours, calendar, Moment(today, minute)):
+                free_rooms = _choose_free_rooms(history, section, availability.catalog, free_mask)
+                section = section._replace(free_rooms=free_rooms)
             if section.fit.headcount and (people := history.booking_by_number(section.request).headcount):
                 section = section._replace(fit=section.fit._replace(seats=people))
         sections.append(section._replace(when=_without_past_dates(section.when, remaining_times)))

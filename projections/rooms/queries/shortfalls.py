@@ -11,6 +11,7 @@ from typing import Final, NamedTuple
 from projections.rooms.domain.catalog import LAB, Room, positions_in
 from projections.rooms.domain.headcount import with_headcount
 from projections.rooms.domain.meeting_times import Hours, without_weeks
+from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.requested_dates import is_single_date, resolve_dates
 from projections.rooms.domain.requirements import Requirements
@@ -30,7 +31,13 @@ from projections.rooms.queries.explanations import (
 )
 from projections.rooms.queries.occupancy import Occupancy
 from projections.rooms.queries.pending_decisions import open_denials
-from projections.rooms.queries.upcoming import remaining_requirements, searched_hours
+from projections.rooms.queries.upcoming import (
+    are_meetings_over,
+    first_remaining_day,
+    remaining_requirements,
+    searched_hours,
+    without_ended_meetings,
+)
 
 ROWS_MAX: Final = 10
 MOVES_MAX: Final = 2
@@ -89,7 +96,7 @@ class Shortfall(NamedTuple):
       conflicts first, and the number of further rooms
     - `competitors`: those of `ResultExplanation.others` that had a suitable room. Empty for a request with meeting
       times, whose competitors are in `blocked`, however long before it they were decided
-    - `remedies`: only for a denial in a term that is still open, until its section gets rooms
+    - `remedies`: only for a denial in a term that is still open, until its section gets rooms or its meetings are over
     """
 
     blocked: Sequence[BlockedRooms]
@@ -99,11 +106,11 @@ class Shortfall(NamedTuple):
 
 
 def shortfall_of(
-    history: RequestHistory, number: int, reason: ResultExplanation, today: date | None = None
+    history: RequestHistory, number: int, reason: ResultExplanation, today: date | None = None, minute: int = 0
 ) -> Shortfall:
     """Return the details for the request with this number, given its explanation. Raises KeyError if it is unknown.
 
-    With `today`, the remedies are for the meetings from that day on (see `remaining_requirements`).
+    With `today`, the remedies are for the meetings that remain at `minute` of that day (see `remaining_requirements`).
     """
     booking = history.booking_by_number(number, at=number)
     parameters, requirements, faculty_id = booking.parameters, booking.requirements, booking.faculty_id
@@ -146,19 +153,19 @@ def shortfall_of(
         blocked=groups[:ROWS_MAX],
         more_blocked=sum(len(group.rooms) for group in groups[ROWS_MAX:]),
         competitors=() if requirements.hours else [other for other in reason.others if other in competing_requests],
-        remedies=list(_Remedies(history, number, today).find_all()) if has_remedies else (),
+        remedies=list(_Remedies(history, number, today, minute).find_all()) if has_remedies else (),
     )
 
 
-def other_times_for(history: RequestHistory, number: int, today: date) -> list[Remedy]:
+def other_times_for(history: RequestHistory, number: int, today: date, minute: int = 0) -> list[Remedy]:
     """Return other weekly hours at which a booking that has lost its room would find one."""
-    remedies = _Remedies(history, number, today).find_all()
+    remedies = _Remedies(history, number, today, minute).find_all()
     return [remedy for remedy in remedies if remedy.kind == RemedyKind.OTHER_TIME]
 
 
-def smaller_rooms_for(history: RequestHistory, number: int, today: date) -> list[Room]:
+def smaller_rooms_for(history: RequestHistory, number: int, today: date, minute: int = 0) -> list[Room]:
     """Return the free rooms that lack nothing but seats for a denied request for one room, largest first."""
-    return _Remedies(history, number, today).find_smaller_rooms()
+    return _Remedies(history, number, today, minute).find_smaller_rooms()
 
 
 class _OccupancyInCatalog(Occupancy):
@@ -177,7 +184,7 @@ class _OccupancyInCatalog(Occupancy):
 class _Remedies:
     """Tries variations of a denied request against the rooms that are free now."""
 
-    def __init__(self, history: RequestHistory, number: int, today: date | None) -> None:
+    def __init__(self, history: RequestHistory, number: int, today: date | None, minute: int) -> None:
         self._history = history
         self._booking = history.booking_by_number(number)
         self._parameters, self._requirements = self._booking.parameters, self._booking.requirements
@@ -185,26 +192,33 @@ class _Remedies:
         self._occupancy = _OccupancyInCatalog(history, self._parameters.term, history.seq, history.seq)
         self._catalog = self._occupancy.catalog
         self._calendar = self._booking.calendar
-        self._today = today
+        self._now = self._first_day = None
         if today is not None:
-            self._requirements = remaining_requirements(self._requirements, self._calendar, today)
+            self._now = Moment(today, minute)
+            self._first_day = first_remaining_day(self._booking.hours, self._calendar, today, minute)
+            self._requirements = remaining_requirements(self._requirements, self._calendar, self._first_day)
         self._times = self._times_at(self._requirements.hours)
         self._free_room_mask = self._occupancy.free_rooms(self._faculty_id, self._times)
 
     def _times_at(self, hours: Hours) -> Hours:
         """Return the meetings that the request would have if it were sent again now with these weekly hours."""
         requirements = self._requirements._replace(hours=hours)
+        if self._now is not None and hours != self._requirements.hours:
+            requirements = without_ended_meetings(requirements, self._calendar, self._now)
         if requirements.schedule or requirements.since:
             try:
                 requirements = resolve_dates(requirements, self._calendar)
             except InvalidDates:  # no meeting falls within its dates, so test the hours in all of its weeks
                 requirements = requirements._replace(schedule=())
-        return searched_hours(requirements.times, self._calendar, self._today)
+        return searched_hours(requirements.times, self._calendar, self._first_day)
+
+    def _is_over(self, times: Hours) -> bool:
+        return self._now is not None and are_meetings_over(times, self._calendar, self._now)
 
     def find_all(self) -> Iterator[Remedy]:
         """Yield the remedies, starting with those that leave the request as it is."""
         requirements = self._requirements
-        if self._got_rooms_later():
+        if self._is_over(self._booking.hours) or self._got_rooms_later():
             return
         if rooms := self._choose_rooms(requirements, self._free_room_mask):
             yield Remedy(RemedyKind.ASK_AGAIN, rooms)
@@ -227,7 +241,7 @@ class _Remedies:
 
     def find_smaller_rooms(self) -> list[Room]:
         parameters, requirements = self._parameters, self._requirements
-        if self._booking.term.closed_seq is not None or self._got_rooms_later():
+        if self._booking.term.closed_seq is not None or self._is_over(self._booking.hours) or self._got_rooms_later():
             return []
         any_size = requirements._replace(seats=0)
         rooms = []
@@ -282,6 +296,8 @@ class _Remedies:
 
     def _first_free_room(self, requirements: Requirements) -> str | None:
         times = self._times_at(requirements.hours)
+        if self._is_over(times):
+            return None
         rooms = self._choose_rooms(requirements, self._occupancy.free_rooms(self._faculty_id, times))
         return rooms[0] if rooms and not self._instructors_times.overlaps(Times.of(times)) else None
 
@@ -331,7 +347,7 @@ class _Remedies:
         room, requirements = self._catalog.rooms[holder.position], booking.requirements
         if not (requirements.seats or requirements.needs or requirements.wishes):
             requirements = requirements._replace(seats=room.seats)
-        times = searched_hours(requirements.times, self._calendar, self._today)
+        times = searched_hours(requirements.times, self._calendar, self._first_day)
         free_mask = self._occupancy.free_rooms(booking.faculty_id, times) & ~excluded_rooms
         labs = int(room.kind == LAB or holder.mobile)
         return self._room_names(best_fit(self._catalog, free_mask, 1 - labs, labs, False, requirements))

@@ -20,11 +20,12 @@ from projections.rooms.domain.meeting_times import (
     spans_of,
     weeks_in,
 )
+from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.periods import WHOLE_DAYS, Times, union
 from projections.rooms.domain.placements import whole_meetings
-from projections.rooms.domain.requested_dates import spans_overlapping
+from projections.rooms.domain.requested_dates import resolve_dates, spans_overlapping
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.domain.term_calendar import TermCalendar, requested_times
+from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, requested_times
 
 
 def today_if_running(calendar: TermCalendar | None, today: date | None) -> date | None:
@@ -49,6 +50,14 @@ def first_remaining_day(hours: Hours, calendar: TermCalendar | None, today: date
     return tomorrow if requested_times(calendar, hours).overlaps(calendar.days(tomorrow)) else today
 
 
+def are_meetings_over(hours: Hours, calendar: TermCalendar | None, now: Moment) -> bool:
+    """Return whether the last meeting at `hours` has ended. A request without meeting times or dates never ends."""
+    if calendar is None or not hours:
+        return False
+    meetings = calendar.occurrences(requested_times(calendar, hours))
+    return bool(meetings) and Moment(meetings[-1].day, meetings[-1].end) <= now
+
+
 def remaining_requirements(requirements: Requirements, calendar: TermCalendar | None, today: date) -> Requirements:
     """Return the requirements that request a denied section's meetings from `today` on, or all if none remains.
 
@@ -65,6 +74,18 @@ def remaining_requirements(requirements: Requirements, calendar: TermCalendar | 
     if requirements.dates:
         return requirements._replace(dates=tuple(span for span in requirements.dates if span[0] >= str(today)))
     return requirements._replace(first=str(today))
+
+
+def without_ended_meetings(requirements: Requirements, calendar: TermCalendar | None, now: Moment) -> Requirements:
+    """Cut `remaining_requirements` short again after they got other hours, which may be earlier in this week."""
+    try:
+        resolved = resolve_dates(requirements, calendar)
+    except InvalidDates:  # no meeting falls within their dates
+        return requirements
+    first_day = first_remaining_day(resolved.times, calendar, now.day, now.minute)
+    if requirements.since > str(first_day):
+        return requirements
+    return remaining_requirements(resolved, calendar, first_day)
 
 
 def upcoming_times(when: DatedTimes, requirements: Requirements, today: date | None) -> DatedTimes | None:

@@ -17,7 +17,7 @@ from ops.commands.terminal.options import NAME
 from ops.commands.terminal.output import output_option, print_json, print_table
 from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions
-from ops.config.time_zone import today
+from ops.config.time_zone import current_moment, today
 from ops.errors import USAGE, OperationError
 from ops.services.bookings.placement_fields import non_empty_fields, placement_fields
 from ops.services.listings import viewed_day
@@ -260,7 +260,7 @@ def _explain_request(
     reason = build_explanation(history, lifecycle.number)
     other_lifecycles = map(requests.lifecycle_of, reason.others)
     other_requests = [other for other in other_lifecycles if other is not None]
-    shortfall = shortfall_of(history, lifecycle.number, reason, today)
+    shortfall = shortfall_of(history, lifecycle.number, reason, today, current_moment().minute)
     translate = get_translations(LANGUAGE)
     lifecycle_steps = list(describe_lifecycle_steps(history, lifecycle.number, translate))
     people = []

@@ -19,7 +19,7 @@ from nodes.rooms.wire.schema import UNKNOWN, Res
 from ops.services.bookings.denials import (
     SMALLER_ROOM,
     find_remedy,
-    first_day_for_remedies,
+    find_smaller_rooms,
     may_undo_placement,
     plan_offer,
     plan_offer_undo,
@@ -48,7 +48,7 @@ from projections.rooms.history import store
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.pending_decisions import NO_ROOM
-from projections.rooms.queries.shortfalls import Remedy, RemedyKind, smaller_rooms_for
+from projections.rooms.queries.shortfalls import Remedy, RemedyKind
 
 
 def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageRoute]:
@@ -119,10 +119,9 @@ def _redirect_offer_gone(denied: Booking) -> Response:
 
 
 def _render_preview(request: Request, history: RequestHistory, denied: Booking, key: str) -> Response:
-    first_day = first_day_for_remedies(history, denied)
     smaller_rooms = []
     if key == SMALLER_ROOM and denied.state == store.DENIED:
-        smaller_rooms = smaller_rooms_for(history, denied.number, first_day)
+        smaller_rooms = find_smaller_rooms(history, denied)
     remedy = Remedy(RemedyKind.ASK_AGAIN, ()) if smaller_rooms else find_remedy(history, denied, key)
     if remedy is None:
         return _redirect_offer_gone(denied)

@@ -12,8 +12,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from nodes.rooms import principals
-from ops.config.time_zone import today
-from ops.services.bookings.denials import first_day_for_remedies
+from ops.config.time_zone import current_moment, today
 from ops.text.actors import actor_in_words
 from ops.text.instructors import clashes_in_words, instructors_in_words
 from ops.text.meeting_times import hours_in_words
@@ -128,13 +127,12 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         reason = build_explanation(history, booking.number)
         # The search for other times can take seconds, and would block the event loop.
         workers = get_site_context(request).page_workers
-        find_shortfall = partial(
-            shortfall_of, history, booking.number, reason, first_day_for_remedies(history, booking)
-        )
+        now = current_moment()
+        find_shortfall = partial(shortfall_of, history, booking.number, reason, now.day, now.minute)
         shortfall = await workers.call(find_shortfall) if booking.state == DENIED else find_shortfall()
         remedies = shortfall.remedies
         if schedule.unplaced is not None and not schedule.placements and may_amend_request(person, booking):
-            remedies = await workers.call(partial(other_times_for, history, booking.number, today()))
+            remedies = await workers.call(partial(other_times_for, history, booking.number, now.day, now.minute))
         competitors = map(history.booking_by_number, shortfall.competitors)
         # A section gets offers instead. A request for whole weeks can only be made again with other numbers.
         may_ask_again = booking.reported_state in (DENIED, REJECTED, EXPIRED) and not booking.hours
