@@ -178,7 +178,7 @@ class Term:
 
     def write_back(self):
         before = self.booking().requirements
-        self.change(accounts=before.accounts)
+        self.change(accounts=before.accounts, seats=before.seats)
         assert self.booking().requirements == before
 
     def move(self):

@@ -14,6 +14,7 @@ from projections.rooms.commands import Amendment, Change, CorrectPlacements, Pla
 from projections.rooms.decisions.amendments import apply_amendment_or_cancel
 from projections.rooms.domain.date_scope import DateScope, date_scope
 from projections.rooms.domain.effects import BookingState
+from projections.rooms.domain.instructors import taught_meetings, with_successors
 from projections.rooms.domain.meeting_times import (
     SLOT_MINUTES,
     SLOTS_A_DAY,
@@ -113,6 +114,8 @@ class BookingEditor:
             return amendment
         if amendment.accounts is not None and self._states_all_instructors(amendment, scope):
             amendment = amendment._replace(assignments=())
+        elif self._confirms_instructors(amendment):
+            amendment = self._without_replaced_instructors(amendment, scope)
         if amendment.cancels or scope.last is not None or (scope.hours and amendment.accounts is not None):
             selected = self.booking.dated_times(self.require_meetings(scope)).occurrences()
             if selected and scope.first is not None and scope.first == scope.last:
@@ -131,9 +134,32 @@ class BookingEditor:
             return True
         if scope.first:  # a program that changes something else may write the accounts back as it read them
             return amendment.values.keys() & _DATED_FIELDS == {"accounts"}
-        # One account for the whole term also takes over the meetings of instructors who were replaced.
-        is_whole_term = scope.today is None and bool(self.booking.requirements.assignments)
-        return is_whole_term and len(amendment.accounts or ()) == 1
+        requirements = self.booking.requirements
+        if not requirements.assignments or len(amendment.accounts or ()) != 1:
+            return False
+        # A sole instructor teaches every meeting, unless the account may merely have been written back.
+        is_new_list = amendment.accounts != requirements.accounts
+        return scope.today is None or is_new_list or self._confirms_instructors(amendment)
+
+    def _confirms_instructors(self, amendment: Amendment) -> bool:
+        """Return whether an amendment repeats the booking's accounts, and has no other purpose."""
+        if amendment.cancels or amendment.values.keys() != {"accounts"}:
+            return False
+        return amendment.accounts == self.booking.requirements.accounts
+
+    def _without_replaced_instructors(self, amendment: Amendment, scope: CorrectionScope) -> Amendment:
+        """Give the listed instructors the meetings of the `outgoing_instructors`."""
+        old = new = self.booking.requirements
+        for account in self.outgoing_instructors(scope):
+            new = with_successors(new, account, old.accounts)
+        return amendment if new == old else amendment._replace(assignments=new.assignments)
+
+    def outgoing_instructors(self, scope: CorrectionScope) -> list[str]:
+        """Return the instructors who were replaced from a later day on, and still teach a meeting in `scope`."""
+        requirements = self.booking.requirements
+        meetings = self.booking.meetings & self._resolve_scope_times(scope)
+        replaced = sorted(set(requirements.instructors) - set(requirements.accounts))
+        return [account for account in replaced if taught_meetings(requirements, account).overlaps(meetings)]
 
     def _require_time_for_each_meeting(self, selected: Sequence[Occurrence], amendment: Amendment) -> None:
         """Refuse fewer new times than a day has meetings, because the others would be cancelled unasked."""

@@ -134,6 +134,11 @@ def _build_amendment(editor: BookingEditor, change: BookingChange, notes: list[N
             raise InvalidInput("instead_of", "invalid_input.not_instructor", {"account": former})
         new = with_successors(booking.requirements, former, values["accounts"])
         amendment = amendment._replace(accounts=new.accounts, assignments=new.assignments)
+    # An edited list replaces an outgoing instructor only if it keeps none of its accounts.
+    kept_accounts = set(booking.requirements.accounts).intersection(amendment.accounts or ())
+    if kept_accounts and amendment.assignments is None:
+        for account in editor.outgoing_instructors(scope):
+            notes.append(Note("amend.instructor_stays", {"account": account}))
     if change.instructor_name is not None:
         amendment = amendment._replace(details=BookingFields(details=(("instructor", change.instructor_name),)).details)
     return command._replace(amendments=(amendment,))
