@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import shlex
 from itertools import count
 
@@ -221,6 +222,59 @@ def test_class_booked_again_follows_a_row_that_had_changed_before(browse, term, 
     import_list(LISTED_CLASS.replace("10-12", "16-18"))
     page.reload()
     assert "16:00–18:00" in meetings(page)[0]
+
+
+def edit_two_meetings(site, term):
+    """Cancel the meeting of October 27, and move that of November 3 to the next day. The term has one booking."""
+    booking_id = json.loads(site.run("allocations", "--term", term, "-o", "json"))["transaction_id"]
+    site.run("release", booking_id, "--faculty", 1, "--on", "2026-10-27", "--reason", "ill")
+    site.run("change", booking_id, "--on", "2026-11-03", "--when", "2026-11-04 14-15")
+
+
+def coming_days(page):
+    page.goto(f"{page.url.partition('?')[0]}?sesiones=todas")
+    return [" ".join(row.split()[:2]) for row in meetings(page) if not row.endswith("cancelled")]
+
+
+def test_class_booked_again_keeps_its_cancelled_and_moved_meetings(site, browse, term, import_list):
+    listed = LISTED_CLASS.replace("Tu Th", "Tu").replace("11-05", "11-10")
+    import_list(listed, "--whole-term")
+    edit_two_meetings(site, term)
+    page = open_listed_class(browse, term)
+    release(page)
+    assert "the form lists the remaining dates" in page.text("#rebooking")
+    page.click("Book again")
+    page.submit()
+    expected = ["October 20", "November 4", "November 10"]
+    assert coming_days(page) == expected
+    assert "1 unchanged" in import_list(listed)
+    import_list(listed.replace("10-12", "16-18"))
+    assert coming_days(page) == expected
+    assert "16:00–18:00" in meetings(page)[0]
+
+
+def test_class_booked_by_hand_is_booked_again_without_its_cancelled_meeting(site, book, term):
+    page = book("Choir")
+    edit_two_meetings(site, term)
+    page.reload()
+    release(page)
+    page.click("Book again")
+    page.submit()
+    assert coming_days(page) == ["October 20", "November 4", "November 10"]
+
+
+def test_event_booked_again_leaves_out_its_cancelled_and_moved_meetings(site, browse, term):
+    query = f"periodo={term}&facultad=1&titulo=Club&fecha=2026-10-20&desde=14:00&aula={term}-1&repetir=semanal"
+    page = browse(f"/pedir/aula?{query}", language="en")
+    page.submit()
+    edit_two_meetings(site, term)
+    page.reload()
+    release(page)
+    assert "leaves out the meetings that had been moved" in page.text("#rebooking")
+    page.click("Book again")
+    assert "Leave out October 27 and November 3" in page.text("#entries")
+    page.submit()
+    assert coming_days(page) == ["October 20", "November 10"]
 
 
 @pytest.mark.parametrize("is_final", [False, True])

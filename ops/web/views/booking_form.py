@@ -45,7 +45,7 @@ from projections.rooms.queries.availability import Availability
 
 FIELDS: Final = (
     "titulo", "fecha", "desde", "hasta", "personas", "repetir", "ultimo", "necesita", "facultad", "contacto", "aula",
-    "aulas", "nota", "periodo", "id",
+    "aulas", "nota", "periodo", "id", "omitir",
 )  # fmt: skip
 
 WEEKLY, BIWEEKLY, WORKDAYS = "semanal", "quincenal", "laborables"
@@ -99,6 +99,7 @@ class BookingForm:
         self._days = DayRange()
         self._is_in_break = False
         self._days_skipped_for_breaks: list[date] = []
+        self._omitted_days: list[date] = []
         self._validate_text_fields()
         try:
             self._fields, self._days = self._read_times()
@@ -212,6 +213,11 @@ class BookingForm:
         days = [date_in_words(day, self._translate) for day in self._days_skipped_for_breaks]
         return join_with_and(days, self._translate) if days else ""
 
+    def omitted_dates(self) -> str:
+        """List the dates that a repetition leaves out because they are in the field `omitir`."""
+        days = [date_in_words(day, self._translate) for day in self._omitted_days]
+        return join_with_and(days, self._translate) if days else ""
+
     def free_until(self) -> int | None:
         """Return when the chosen room is next in use on the day of a single meeting, in minutes since midnight."""
         if self.room is None or len(self.meetings) != 1 or "aula" in self.errors:
@@ -300,9 +306,12 @@ class BookingForm:
         days = _expand_repetition_dates(first, last, repetition)
         self._days_skipped_for_breaks = [day for day in days if calendar.break_on(day)]
         class_days = [day for day in days if not calendar.break_on(day)]
+        omitted = values["omitir"].split(",")
+        self._omitted_days = [day for day in class_days if str(day) in omitted]
+        class_days = [day for day in class_days if str(day) not in omitted]
         if not class_days:
             raise InvalidField("fecha", translate("book.wrong.no_meeting"))
-        if repetition == BIWEEKLY or len(class_days) == 1:
+        if repetition == BIWEEKLY or self._omitted_days or len(class_days) == 1:
             return BookingFields(dates=tuple((str(day), start, end) for day in class_days)), DayRange()
         midnights = {day.weekday() * SLOTS_A_DAY for day in days}
         hours = sorted_hours((slot + start // SLOT_MINUTES, slot + end // SLOT_MINUTES) for slot in midnights)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import NamedTuple
 
 from nodes.rooms import principals
@@ -12,17 +13,20 @@ from ops.web.authentication import SignedInUser
 from ops.web.views.booking_advice import prefilled_form_url
 from ops.web.views.booking_form import form_values_of
 from ops.web.views.links import BOOKING_PATH, url_with_query
+from ops.web.views.selected_meeting import has_ended
+from projections.rooms.domain.limits import DATES_MAX
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.domain.term_calendar import is_weekly
+from projections.rooms.domain.series import Series, dated_span_of
+from projections.rooms.domain.term_calendar import Occurrence, is_weekly
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RELEASED, RequestHistory
 
 
 class Rebooking(NamedTuple):
-    """The URL of a filled form, and the translation key of some advice. Either may be empty."""
+    """The URL of a filled form, and the translation keys of some advice. Either may be empty."""
 
     url: str = ""
-    advice: str = ""
+    advice: tuple[str, ...] = ()
 
 
 def find_rebooking(history: RequestHistory, booking: Booking, person: SignedInUser) -> Rebooking:
@@ -34,16 +38,59 @@ def find_rebooking(history: RequestHistory, booking: Booking, person: SignedInUs
     if booking.origin is None:
         is_event = booking.calendar is not None and booking.at(0).requirements.title == booking.program
         if is_event and before.hours:
-            return Rebooking(url_with_query(BOOKING_PATH, form_values_of(before)))
-        return Rebooking(prefilled_form_url(before, _remaining_requirements(before)))
+            return _repeat_event(before)
+        return _repeat_request(before)
     ending = booking.ending_step()
     if ending is None:
-        return Rebooking(advice="request.restore_listed")
+        return Rebooking(advice=("request.restore_listed",))
     if ending.reason in (ROW_MISSING, IMPORT_UNDONE):
-        return Rebooking(advice="request.import_again")
+        return Rebooking(advice=("request.import_again",))
     if is_row_unbooked(history, booking):
-        return Rebooking(prefilled_form_url(before, _remaining_requirements(before)), "request.book_listed")
+        url, advice = _repeat_request(before)
+        return Rebooking(url, ("request.book_listed", *advice))
     return Rebooking()
+
+
+def _repeat_request(booking: Booking) -> Rebooking:
+    """A new series cannot have exceptions, so one that has any is requested as a list of its remaining dates."""
+    requirements = _remaining_requirements(booking)
+    series = _series_with_exceptions(booking)
+    if series is None:
+        return Rebooking(prefilled_form_url(booking, requirements))
+    dates = tuple(map(dated_span_of, _coming(series.meetings)))
+    if not 0 < len(dates) <= DATES_MAX:
+        return Rebooking(prefilled_form_url(booking, requirements), ("request.exceptions_not_copied",))
+    requirements = requirements._replace(dates=dates, first="", last="")
+    return Rebooking(prefilled_form_url(booking, requirements), ("request.book_dates",))
+
+
+def _repeat_event(booking: Booking) -> Rebooking:
+    """The form for events can leave out dates, but has one time of day for all meetings."""
+    values = form_values_of(booking)
+    url = url_with_query(BOOKING_PATH, values)
+    series = _series_with_exceptions(booking)
+    if series is None:
+        return Rebooking(url)
+    regular = set(_coming(series.meetings)).difference(series.irregular_meetings)
+    if not 0 < len(regular) <= DATES_MAX:
+        return Rebooking(url, ("request.exceptions_not_copied",))
+    omitted = _coming([*series.cancelled_meetings, *series.moved_meetings.values()])
+    values["omitir"] = ",".join(str(meeting.day) for meeting in omitted)
+    advice = ("request.moved_not_copied",) if _coming(series.irregular_meetings) else ()
+    return Rebooking(url_with_query(BOOKING_PATH, values), advice)
+
+
+def _series_with_exceptions(booking: Booking) -> Series | None:
+    """Return a weekly booking's series if one of its coming meetings was cancelled, moved or added."""
+    if booking.calendar is None or not booking.requirements.hours:
+        return None
+    series = Series.of(booking.requirements, booking.calendar)
+    exceptions = *series.cancelled_meetings, *series.moved_meetings.values(), *series.irregular_meetings
+    return series if series.pattern and _coming(exceptions) else None
+
+
+def _coming(meetings: Iterable[Occurrence]) -> list[Occurrence]:
+    return sorted(meeting for meeting in meetings if not has_ended(meeting))
 
 
 def _remaining_requirements(booking: Booking) -> Requirements:

@@ -44,7 +44,7 @@ from projections.rooms.queries.overview import nearest_day
 WAITING: Final = f"{BOOKING_PATH}/espera"
 _VALUE_CHARS_MAX: Final = 500
 _NUMBER_CHARS_MAX: Final = 15
-_ROOM_LIST_CHARS_MAX: Final = 10_000
+_LIST_CHARS_MAX: Final = 10_000
 _CHOSEN_LAST: Final = "titulo", "aula"
 """The fields whose absence is not reported until the form is submitted."""
 _SHOWN_WITH_ROOMS: Final = {"aula", "reglas"}
@@ -245,7 +245,8 @@ def build_routes(
 
 def _read_form_values(fields: FormData | QueryParams, draft: Mapping[str, str]) -> dict[str, str]:
     values = {name: str(fields.get(name, draft.get(name, ""))).strip()[:_VALUE_CHARS_MAX] for name in FIELDS}
-    return values | {"aulas": "\t".join(map(str, fields.getlist("aulas")))[:_ROOM_LIST_CHARS_MAX]}
+    values["omitir"] = str(fields.get("omitir", ""))[:_LIST_CHARS_MAX]
+    return values | {"aulas": "\t".join(map(str, fields.getlist("aulas")))[:_LIST_CHARS_MAX]}
 
 
 def _possible_faculties(values: Mapping[str, str], faculty_ids: Sequence[int], catalog: Catalog) -> Sequence[int]:
