@@ -134,7 +134,7 @@ def _carry_enrollment(old: Requirements, new: Requirements, calendar: TermCalend
     # A date that is merely added gets the enrollment that was stated for its day.
     has_moved = bool(old_days - new_days and new_days - old_days)
     if has_moved and len(enrollments) == 1:
-        return new._replace(seats=enrollments.pop(), earlier_seats=())
+        return new._replace(seats=max(enrollments), earlier_seats=())
     return new
 
 

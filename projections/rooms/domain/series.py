@@ -424,7 +424,7 @@ def pair_meetings(old: Iterable[Occurrence], new: Iterable[Occurrence]) -> dict[
     """Pair old with new meetings one to one: on the same day by the nearest start, then the rest in order."""
     old_meetings = set(old)
     new_meetings = set(new)
-    pairs = _pair_on_same_day(old_meetings, new_meetings)
+    pairs = _pair_on_same_day(sorted(old_meetings), sorted(new_meetings))
     unpaired_old = sorted(old_meetings.difference(pairs))
     unpaired_new = sorted(new_meetings.difference(pairs.values()))
     return pairs | dict(zip(unpaired_old, unpaired_new, strict=False))
@@ -451,7 +451,7 @@ def match_dormant_cancellations(
 
     The `old` meetings compete for the new ones, so that a day's other meeting can move without being cancelled.
     """
-    pairs = _pair_on_same_day({*old, *cancelled}, new)
+    pairs = _pair_on_same_day((*old, *cancelled), new)
     return {meeting: pairs[meeting] for meeting in cancelled if meeting in pairs}
 
 
