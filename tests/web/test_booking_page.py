@@ -232,7 +232,7 @@ def edit_two_meetings(site, term):
 
 
 def coming_days(page):
-    page.goto(f"{page.url.partition('?')[0]}?sesiones=todas")
+    page.reload()
     return [" ".join(row.split()[:2]) for row in meetings(page) if not row.endswith("cancelled")]
 
 
