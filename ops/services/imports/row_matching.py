@@ -1,331 +1,239 @@
-"""Match the rows of an import file to the requests of a term, to show their results.
-
-Transaction ids do not suffice: they derive from a row's content, which changes when a section is amended.
-"""
+"""Find the booking of each row of a list, as an import of that list would, to show the rows' results."""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Collection, Hashable
 from datetime import date
-from typing import NamedTuple
+from enum import IntEnum
+from functools import cached_property
+from typing import NamedTuple, TypeAlias
 
-from ops.lists.list_options import ANY_FACULTY
+from ops.lists.requests import RequestImport
+from ops.services.imports.import_preview import unreadable_row_sections
 from ops.services.imports.list_reader import ListReader
+from ops.services.imports.recorded_state import RecordedState
+from ops.services.imports.term_for_import import read_import_history
+from ops.services.listings import viewed_day
 from projections.rooms.domain.dated_times import RoomPlacement
-from projections.rooms.domain.limits import EXAM_WEEKS_MAX
-from projections.rooms.domain.meeting_times import hours_overlap
 from projections.rooms.domain.name_matching import name_key
 from projections.rooms.domain.origin import Origin
-from projections.rooms.domain.periods import Times, union
-from projections.rooms.domain.requested_dates import resolve_dates
-from projections.rooms.domain.requirements import ANY, Requirements, section_name
-from projections.rooms.domain.term_calendar import InvalidDates, requested_times
-from projections.rooms.history.store import DENIED, RequestHistory
-from projections.rooms.planning.preview import ImportedRequest
-from projections.rooms.planning.row_dates import remaining_meetings
+from projections.rooms.domain.periods import NEVER, Times
+from projections.rooms.domain.requirements import Requirements, section_name
+from projections.rooms.history.booking import Booking
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.planning.borrowed_meetings import find_borrowed_times
+from projections.rooms.planning.import_ids import derive_next_id
+from projections.rooms.planning.import_options import ImportOptions, ListContext
+from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.matching.list_comparison import Conflict, ListComparison, RowComparison
+from projections.rooms.planning.matching.row_changes import TIMES
+from projections.rooms.planning.row_dates import is_short_event
+from projections.rooms.planning.term_bookings import TermBooking
 from projections.rooms.queries.placements import PlacedSection, PlacementQuery
 
+_Keys: TypeAlias = Collection[tuple[int, str]]
 
-class TermRequest(NamedTuple):
-    """A request with its original and current requirements. `section` is None unless it is confirmed."""
 
-    number: int
+class Agreement(IntEnum):
+    """How closely a row agrees with its request."""
+
+    NONE = 0
+    OTHER_TIMES = 1
+    SAME_TIMES = 2
+    UNCHANGED = 3
+
+
+class RowMatch(NamedTuple):
+    """A row and its request, if it has one.
+
+    `borrowed_times` are the row's meetings if that request was made for other rows; see `find_borrowed_times`.
+    """
+
+    row: ImportedRequest
+    booking: Booking | None = None
+    agreement: Agreement = Agreement.NONE
+    borrowed_times: Times | None = None
+
+    @property
+    def is_unchanged(self) -> bool:
+        return self.agreement == Agreement.UNCHANGED
+
+
+class BookedList(NamedTuple):
+    """A faculty's requests under one list name. `sections` has the `name_key` of each name that they have had."""
+
     faculty_id: int
-    counts: tuple[int, int]
-    original: Requirements
-    current: Requirements
-    result: str
-    section: PlacedSection | None
-    origin: Origin | None = None
-    headcount: int = 0
-
-
-class RowMatches(NamedTuple):
-    """The request of each row by transaction id, and the ids of rows that match requests of several faculties."""
-
-    requests: Mapping[str, TermRequest]
-    ambiguous: frozenset[str]
-
-
-class HoursMatch(NamedTuple):
-    """A request with a row's hours. `key` is the row's name and the request's number, which a class's members share."""
-
-    key: tuple[str, int]
-    has_same_dates: bool
+    name: str
+    sections: set[str]
+    has_kept_rooms: bool
 
 
 class TermRequests:
-    """A term's requests by section name. With `today`, their sections are described from that day on."""
+    """A term's requests. With `first_day`, their sections are described from that day on.
 
-    def __init__(self, history: RequestHistory, term: str, today: date | None = None) -> None:
-        query = PlacementQuery(history, term)
+    Rows are matched as by an import on `today`, which defaults to the current day.
+    """
+
+    def __init__(
+        self, history: RequestHistory, term: str, first_day: date | None = None, today: date | None = None
+    ) -> None:
+        self._query = PlacementQuery(history, term)
         self.term = term
-        self.calendar = query.calendar
+        self.calendar = self._query.calendar
         self.catalog = history.terms[term].catalog
-        reader = ListReader.for_term(history, None, term, list_name=None)
-        # Rows that name no faculty must also be divided as their bookings are.
-        parts = {**reader.details.booked_parts}
-        parts |= {(ANY_FACULTY, name): bookings for (_, name), bookings in parts.items()}
-        listed = {**reader.details.listed_bookings}
-        listed |= {(ANY_FACULTY, name): bookings for (_, name), bookings in listed.items()}
-        self.reader = reader._replace(details=reader.details._replace(booked_parts=parts, listed_bookings=listed))
-        self._query = query
-        self._today = today
-        self._replaced: set[int] = set()
-        self._past_sections = {section.request: section for section in query.released_sections}
-        self._requests_by_name = defaultdict[str, list[TermRequest]](list)
-        for booking in history.bookings(term):
-            self._replaced.update(replaced.number for replaced in booking.replaced_bookings)
-            requirements = booking.requirements
-            section = query.section(booking.number)
-            request = TermRequest(
-                number=booking.number,
-                faculty_id=booking.faculty_id,
-                counts=booking.listed_room_counts,
-                original=booking.at(0).requirements,
-                current=requirements,
-                result=booking.reported_state,
-                section=section and section.from_day(today),
-                origin=booking.origin,
-                headcount=booking.headcount,
-            )
-            names = (section_name(program, requirements.group) for program in (booking.sent_program, booking.program))
-            for name in {*map(name_key, (*names, *booking.registered_names, *requirements.further_names))}:
-                self._requests_by_name[name].append(request)
+        self.reader = ListReader.for_term(history, None, term, list_name=None)
+        self._first_day = first_day
+        today = today or viewed_day(history)
+        # After the term's last day, an import no longer looks for the bookings of changed rows.
+        self._since = str(min(today, self.calendar.last) if self.calendar else today)
+        self._state = RecordedState(history, term)
+        self._import_history = read_import_history(history, term)
+        self._bookings = {booking.key: booking for booking in history.bookings(term) if not booking.owner}
+        self._bookings_by_seq = {booking.answered_seq: booking for booking in self._bookings.values()}
 
-    @property
-    def has_names_across_faculties(self) -> bool:
-        """Whether two faculties have a section of the same name."""
-        for requests in self._requests_by_name.values():
-            if len({request.faculty_id for request in requests}) > 1:
-                return True
-        return False
+    @cached_property
+    def booked_lists(self) -> list[BookedList]:
+        """The term's lists. Requests that were made by hand count for their faculty's unnamed list."""
+        sections = defaultdict[tuple[int, str], set[str]](set)
+        with_kept_rooms = set()
+        for booking in self._bookings.values():
+            origin = booking.origin or Origin(booking.requirements)
+            key = booking.faculty_id, origin.list_name
+            names = booking.name, origin.name, section_name(booking.sent_program, booking.requirements.group)
+            sections[key].update(map(name_key, (*names, *booking.registered_names)))
+            for (faculty_id, _), name in zip(origin.members[1:], booking.requirements.also, strict=False):
+                sections[faculty_id, origin.list_name].add(name_key(name))
+            if origin.has_kept_rooms:
+                with_kept_rooms.add(origin.list_name)
+        return [BookedList(*key, names, key[1] in with_kept_rooms) for key, names in sections.items()]
 
-    def with_stored_dates(self, row: ImportedRequest) -> ImportedRequest:
-        """Return a row with its dates in the form in which they are stored, as if it were for the whole term."""
-        try:
-            return row._replace(fit=row.fit and resolve_dates(row.fit._replace(since=""), self.calendar))
-        except InvalidDates:  # such a row was never requested
-            return row
-
-    def match_by_hours(self, rows: Sequence[ImportedRequest]) -> dict[str, HoursMatch]:
-        """Match rows, and keep only the current requests that have a row's hours or were last imported with them."""
-        requests = self.match_rows(rows).requests
-        matches = {}
-        for row in map(self.with_stored_dates, rows):
-            request = requests.get(row.transaction_id)
-            if request is None or not self._is_current(row, request):
-                continue
-            versions = request.origin.times if request.origin else request.original, request.current
-            if any(row.requirements.hours == version.hours for version in versions):
-                has_same_dates = any(_have_same_requested_times(row.requirements, version) for version in versions)
-                matches[row.transaction_id] = HoursMatch((_section_name_key(row), request.number), has_same_dates)
+    def match_rows(self, parsed_file: RequestImport, list_name: str = "") -> list[RowMatch]:
+        """Return a match for each request of a file, in order."""
+        state = self._state
+        options = ImportOptions(replaces=None, since=self._since, list_name=list_name)
+        context = ListContext(
+            self._import_history,
+            unreadable_row_sections(parsed_file),
+            keeps_rooms=parsed_file.keeps_rooms,
+            follows_steps=True,
+            roomless_sections=parsed_file.roomless_sections,
+        )
+        outcomes = list(state.outcomes_in(state.term))
+        compared = ListComparison(parsed_file.requests, state, state.term, outcomes, options, context).rows
+        taken = {each.booking.request.key for each in compared if each.booking}
+        matches = []
+        for row, own in zip(parsed_file.requests, compared, strict=True):
+            # The first row of a cross-listed class is compared for all of them.
+            comparison = own if own.same_as is None else compared[own.same_as]
+            match = self._match_row(row, comparison, list_name, taken) or self._match_new_row(row, comparison, taken)
+            if match.booking is not None:
+                taken.add(match.booking.key)
+            matches.append(match)
         return matches
 
-    def match_rows(self, rows: Sequence[ImportedRequest]) -> RowMatches:
-        """Give each row the most similar request of its section that no other row of that name has.
-
-        Confirmed requests come first. Among the others, the latest one explains why a row has no room. An equal CRN
-        decides between requests that are equally similar.
-        """
-        matched: dict[str, TermRequest] = {}
-        matched_keys = set[tuple[str, int]]()
-        ambiguous = set[str]()
-        pending_rows = [
-            (row, _section_name_key(row), self._candidate_requests(row)) for row in map(self.with_stored_dates, rows)
-        ]
-        rows_with_crn = []
-        for row, name, candidates in pending_rows:
-            if same_crn := [candidate for candidate in candidates if row.has_same_crn(candidate.origin)]:
-                rows_with_crn.append((row, name, same_crn))
-
-        def assign_matches(matches: Callable[[ImportedRequest, TermRequest], bool], *, confirmed: bool) -> None:
-            for row, name, candidates in (*rows_with_crn, *pending_rows):
-                if row.transaction_id in matched or row.transaction_id in ambiguous:
-                    continue
-                unmatched = [
-                    candidate
-                    for candidate in candidates
-                    if (candidate.section is not None) == confirmed
-                    and (name, candidate.number) not in matched_keys
-                    and matches(row, candidate)
-                ]
-                if row.faculty_id == ANY_FACULTY and len({candidate.faculty_id for candidate in unmatched}) > 1:
-                    ambiguous.add(row.transaction_id)
-                elif unmatched:
-                    matched[row.transaction_id] = request = unmatched[0 if confirmed else -1]
-                    matched_keys.add((name, request.number))
-
-        exact_tests = _was_imported_from_row, _is_identical, _has_same_values, _has_same_times
-        for test in (_has_same_room_and_details, _has_same_named_room, _has_same_details, *exact_tests):
-            assign_matches(test, confirmed=True)
-        # A finished part must not take the request of the part that follows it, as the looser tests would let it.
-        for row, _, candidates in pending_rows:
-            holder = None if row.transaction_id in matched else self._find_holder(row, candidates)
-            if holder is not None:
-                matched[row.transaction_id] = holder
-        for test in (self._has_kept_dates, self._has_same_coming_meetings, self._is_rescheduled):
-            assign_matches(test, confirmed=True)
-        for test in (_was_imported_from_row, _has_same_values, _has_same_times, _overlaps):
-            assign_matches(test, confirmed=False)
-        return RowMatches(matched, frozenset(ambiguous))
-
-    def _is_current(self, row: ImportedRequest, request: TermRequest) -> bool:
-        """Return whether a row's request is confirmed, or is a denial that no later booking has settled."""
-        if request.result != DENIED:
-            return request.section is not None
-        later = [each for each in self._candidate_requests(row) if each.number > request.number]
-        return not any(each.section and _overlaps(row, each) for each in later)
-
-    def _find_holder(self, row: ImportedRequest, candidates: Sequence[TermRequest]) -> TermRequest | None:
-        """Return the request that has a row's meetings among others, with only those meetings placed.
-
-        Such a row is a finished part of a class, or states a meeting that was rescheduled by hand.
-        """
-        requirements = row.requirements
-        if self.calendar is None or not requirements.hours:
+    def section_of(self, match: RowMatch) -> PlacedSection | None:
+        """Return the meetings and rooms of a row, or None if its request is not confirmed or they were cancelled."""
+        times = match.borrowed_times
+        if match.booking is None or times == NEVER:
             return None
-        if any(each.result == DENIED and _has_same_times(row, each) for each in candidates):
-            return None
-        wanted = requested_times(self.calendar, requirements.times)
-        for candidate in reversed(candidates):
-            section = self._query.section(candidate.number) or self._past_sections.get(candidate.number)
-            if section is None or candidate.origin is None or candidate.counts != row.room_counts:
-                continue
-            if candidate.section is None and candidate.number not in self._replaced:
-                continue  # the class was cancelled
-            if candidate.section and wanted.overlaps(Times.of(candidate.origin.times.times)):
-                continue  # another row lists these meetings, so this one is an exam or a parallel class
-            placements = []
-            for room, when in section.placements:
-                if when.times.overlaps(wanted):
-                    placements.append(RoomPlacement(room, when._replace(stored=when.stored & wanted)))
-            if placements and not wanted - union(placement.when.times for placement in placements):
-                fit = section.fit._replace(hours=requirements.hours, weeks=requirements.weeks)
-                return candidate._replace(section=section._replace(fit=fit, placements=placements, unplaced=None))
+        section = self._query.section(match.booking.number)
+        if times is None:
+            return section and section.from_day(self._first_day)
+        section = section or self._released_sections[match.booking.number]
+        placements = []
+        for room, when in section.placements:
+            if when.times.overlaps(times):
+                placements.append(RoomPlacement(room, when._replace(stored=when.stored & times)))
+        fit = section.fit
+        requirements = match.row.requirements
+        if times.overlaps(Times.of(requirements.times)):
+            fit = fit._replace(hours=requirements.hours, weeks=requirements.weeks)
+        return section._replace(fit=fit, placements=placements, unplaced=None)
+
+    @cached_property
+    def _released_sections(self) -> dict[int, PlacedSection]:
+        return {section.request: section for section in self._query.released_sections}
+
+    def _match_row(
+        self, row: ImportedRequest, comparison: RowComparison, list_name: str, taken: _Keys
+    ) -> RowMatch | None:
+        """Return the request that the import has paired with a row, or None if the row counts as new."""
+        agreement = _agreement_of(comparison)
+        paired = comparison.booking or _closest_former_booking(comparison, taken)
+        if paired is not None:
+            # The import overlooks these differences, but they suggest that it had other options.
+            is_from_other_list = paired.is_imported and paired.origin.list_name != list_name
+            has_other_room = row.room and paired.origin.room not in ("", row.room)
+            if is_from_other_list or has_other_room:
+                agreement = min(agreement, Agreement.SAME_TIMES)
+            times = find_borrowed_times(comparison, self._state.term, self._import_history)
+            return RowMatch(row, self._bookings[paired.request.key], agreement, times)
+        if not row.requirements.hours:
+            booking = self._find_untimed_request(comparison.request)
+            return None if booking is None else RowMatch(row, booking, Agreement.UNCHANGED)
+        # The request that the import would send succeeds the row's denial, if it has one.
+        origin = Origin.from_stored(comparison.request.requirements.origin)
+        if origin is not None and origin.replaces:
+            return RowMatch(row, self._bookings_by_seq[origin.replaces[0]], agreement)
         return None
 
-    def _candidate_requests(self, row: ImportedRequest) -> Sequence[TermRequest]:
-        """Return the requests with a row's name. Cross-listed sections may belong to different faculties."""
-        names = _section_name_key(row), *(name_key(name) for _, name in row.former_keys)
-        same_name: Sequence[TermRequest] = next(filter(None, map(self._requests_by_name.get, names)), ())
-        return [
-            candidate
-            for candidate in same_name
-            if row.faculty_id in (ANY_FACULTY, candidate.faculty_id) or candidate.current.also
-        ]
-
-    def _has_kept_dates(self, row: ImportedRequest, request: TermRequest) -> bool:
-        """Return whether a request is for a row's hours, in weeks that the row's list has no column for."""
-        requirements, origin = row.requirements, request.origin
-        if origin is None or _is_exam(origin) or requirements.weeks or row.has_stated_field("dates"):
-            return False
-        has_own_request = any(_has_same_times(row, candidate) for candidate in self._candidate_requests(row))
-        return bool(requirements.hours) and requirements.hours == origin.times.hours and not has_own_request
-
-    def _has_same_coming_meetings(self, row: ImportedRequest, request: TermRequest) -> bool:
-        """Recognize the last weeks of a class in a list that omits past meetings, although they look like an exam."""
-        if self.calendar is None or self._today is None or request.origin is None or row.fit is None:
-            return False
-        if any(_has_same_times(row, candidate) for candidate in self._candidate_requests(row)):
-            return False
-        imported = remaining_meetings(request.origin.times, request.current, self.calendar, str(self._today))
-        listed = requested_times(self.calendar, row.fit.times) & self.calendar.days(self._today)
-        return bool(listed) and listed == imported
-
-    def _is_rescheduled(self, row: ImportedRequest, request: TermRequest) -> bool:
-        """Return whether a request is for a row's class at other times, and the row has no request of its own.
-
-        A row's own request, which has no room, no longer counts once a later one of its list has taken its place.
-        """
+    def _match_new_row(self, row: ImportedRequest, comparison: RowComparison, taken: _Keys) -> RowMatch:
+        """Find a request that tells where a new row's meetings took place, or why they have no room."""
         requirements = row.requirements
-        has_own_request = any(
-            candidate.section is None
-            and _has_same_times(row, candidate)
-            and not _may_replace_request(request, candidate)
-            for candidate in self._candidate_requests(row)
-        )
-        is_named = bool(requirements.group) and _is_same_activity(requirements, request.current)
-        return not has_own_request and (is_named or _overlaps(row, request))
+        times = Times.of(requirements.times)
+        # A booking by hand stops no import once its meetings are over.
+        for booking in comparison.hand_bookings:
+            is_same_activity = is_short_event(booking.origin.times) == is_short_event(requirements)
+            if is_same_activity and times.overlaps(Times.of(booking.outcome.hours)):
+                return RowMatch(row, self._bookings[booking.request.key], Agreement.OTHER_TIMES)
+        for ended in self._requests_without_rooms.get(_times_key(row.names[0], requirements), ()):
+            # The sections of a cross-listed class share its request, and may belong to different faculties.
+            if ended.requirements.also or (ended.faculty_id == row.faculty_id and ended.key not in taken):
+                return RowMatch(row, ended)
+        return RowMatch(row)
+
+    def _find_untimed_request(self, row: ImportedRequest) -> Booking | None:
+        """Return the latest request of a row without meeting times. Each further attempt has a derived id."""
+        latest = None
+        transaction_id = row.transaction_id
+        while (booking := self._bookings.get((row.faculty_id, transaction_id))) is not None:
+            latest = booking
+            transaction_id = derive_next_id(transaction_id)
+        return latest
+
+    @cached_property
+    def _requests_without_rooms(self) -> dict[Hashable, list[Booking]]:
+        """The pending and ended requests by `_times_key`, newest first."""
+        requests = defaultdict[Hashable, list[Booking]](list)
+        for booking in reversed(self._bookings.values()):
+            if self._query.section(booking.number) is None:
+                origin = booking.origin or Origin(booking.requirements)
+                for name in (origin.name or booking.registered_names[0], *booking.requirements.also):
+                    requests[_times_key(name, origin.times)].append(booking)
+        return requests
 
 
-def _section_name_key(row: ImportedRequest) -> str:
-    return name_key(section_name(row.program, row.requirements.group))
+def _times_key(name: str, requirements: Requirements) -> Hashable:
+    return name_key(name), requirements.hours, requirements.weeks
 
 
-def _may_replace_request(later: TermRequest, earlier: TermRequest) -> bool:
-    if later.number < earlier.number:
-        return False
-    return earlier.origin is None or (later.origin is not None and later.origin.list_name == earlier.origin.list_name)
+def _agreement_of(comparison: RowComparison) -> Agreement:
+    if not comparison.former and not comparison.changes:
+        return Agreement.UNCHANGED
+    has_new_times = any(change.field == TIMES for change in comparison.changes)
+    is_regrouped = len(comparison.former) > 1 or (comparison.booking is None and not comparison.changes)
+    return Agreement.OTHER_TIMES if has_new_times or is_regrouped else Agreement.SAME_TIMES
 
 
-def _was_imported_from_row(row: ImportedRequest, request: TermRequest) -> bool:
-    """Return whether a request was last imported with a row's values, whatever was changed by hand since."""
-    if request.origin is None or row.room_counts != request.counts:
-        return False
-    values = Origin.of(row.requirements)
-    is_same_demand = (values.seats, values.needs) == (request.origin.seats, request.origin.needs)
-    return is_same_demand and _have_same_requested_times(values.times, request.origin.times)
+def _closest_former_booking(comparison: RowComparison, taken: _Keys) -> TermBooking | None:
+    """Of the bookings that a changed row would replace, prefer one at its times that no other row shows."""
+    times = Times.of(comparison.request.requirements.times)
 
+    def closeness(booking: TermBooking) -> tuple[bool, ...]:
+        return times.overlaps(Times.of(booking.outcome.hours)), booking.request.key not in taken, booking.is_active
 
-def _has_same_named_room(row: ImportedRequest, request: TermRequest) -> bool:
-    if request.origin is None or not row.room or row.room != request.origin.room:
-        return False
-    return _has_same_times(row, request) if request.current.also else _was_imported_from_row(row, request)
-
-
-def _has_same_details(row: ImportedRequest, request: TermRequest) -> bool:
-    """Tell parallel classes apart by their instructors, for a list whose rooms were not kept."""
-    requirements, origin = row.requirements, request.origin
-    if origin is None or not _was_imported_from_row(row, request):
-        return False
-    return Origin.of(requirements).details == origin.details and origin.has_accounts(requirements.accounts)
-
-
-def _has_same_room_and_details(row: ImportedRequest, request: TermRequest) -> bool:
-    return _has_same_named_room(row, request) and _has_same_details(row, request)
-
-
-def _is_identical(row: ImportedRequest, request: TermRequest) -> bool:
-    return (row.classrooms, row.labs) == request.counts and row.requirements.identity == request.current.identity
-
-
-def _has_same_values(row: ImportedRequest, request: TermRequest) -> bool:
-    requirements = row.requirements
-    return (row.classrooms, row.labs) == request.counts and any(
-        (requirements.seats, requirements.needs) == (version.seats, version.needs)
-        and _have_same_requested_times(requirements, version)
-        for version in (request.current, request.original)
-    )
-
-
-def _has_same_times(row: ImportedRequest, request: TermRequest) -> bool:
-    requirements = row.requirements
-    versions = request.current, request.original, request.origin.times if request.origin else ANY
-    return bool(requirements.hours) and any(_have_same_requested_times(requirements, version) for version in versions)
-
-
-def _have_same_requested_times(first: Requirements, other: Requirements) -> bool:
-    """Compare the times as requested, without the day of the request or later exceptions.
-
-    Older releases rounded dates to weeks, so dates count only if both have them.
-    """
-    days = [(version.first, version.last, () if version.skips_breaks else version.dates) for version in (first, other)]
-    has_same_days = days[0] == days[1] or not all(map(any, days))
-    return (first.hours, first.weeks) == (other.hours, other.weeks) and has_same_days
-
-
-def _overlaps(row: ImportedRequest, request: TermRequest) -> bool:
-    requirements = row.requirements
-    return _is_same_activity(requirements, request.current) and hours_overlap(requirements.times, request.current.times)
-
-
-def _is_same_activity(first: Requirements, other: Requirements) -> bool:
-    """Return whether both are weekly classes, or both are exams or other short events."""
-    is_short = [0 < requirements.weeks.bit_count() <= EXAM_WEEKS_MAX for requirements in (first, other)]
-    return bool(first.hours and other.hours) and is_short[0] == is_short[1]
-
-
-def _is_exam(origin: Origin) -> bool:
-    return 0 < origin.times.weeks.bit_count() <= 3 and not origin.is_beside_classes and "weeks" not in origin.meanings
+    candidates = comparison.former
+    if comparison.conflict == Conflict.AMBIGUOUS:  # each belongs to only one of the rows
+        candidates = [booking for booking in candidates if booking.request.key not in taken]
+    return max(candidates, key=closeness, default=None)

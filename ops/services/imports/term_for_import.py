@@ -135,8 +135,11 @@ def _booked_part(booking: Booking, origin: Origin) -> BookedPart:
 def _requests_for_row_matching(history: RequestHistory, term: str) -> dict[Booking, Origin | None]:
     """Return the requests that a row may stand for, with their origins. Those whose rows left the list are last."""
     denials = set(open_denials(history, term))
+    # The lists of a closed term are still read, to write their rooms back.
+    seq = history.terms[term].last_seq or history.seq
+    bookings = [booking.at(seq) for booking in history.bookings(term)]
     origins = {}
-    for booking in sorted(history.bookings(term), key=lambda each: _release_or_dismissal_reason(each) == ROW_MISSING):
+    for booking in sorted(bookings, key=lambda each: _release_or_dismissal_reason(each) == ROW_MISSING):
         may_return = _release_or_dismissal_reason(booking) not in (None, ROW_CHANGED, HOURS_CHANGED, IMPORT_UNDONE)
         is_current = booking.state == CONFIRMED or booking.row in denials
         if booking.parameters.fit and (is_current or may_return):

@@ -7,16 +7,15 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
 
-from ops.lists.files.diagnostics import Diagnostic, InvalidImportFile
-from ops.lists.files.tables import DecodedFile, SourceRow, read_candidate_tables
-from ops.lists.list_options import ANY_FACULTY
+from ops.lists.files.diagnostics import Diagnostic
+from ops.lists.files.tables import SourceRow, read_candidate_tables
 from ops.lists.request_rows import REQUEST_COLUMNS, SECTIONS
 from ops.lists.requests import RequestImport
 from ops.lists.tables.columns import format_columns_option
 from ops.lists.tables.result_columns import ROOM_SEPARATOR, FileCopy, with_result_columns
 from ops.services.imports.list_reader import ReadOptions
-from ops.services.imports.row_matching import TermRequest, TermRequests
-from ops.services.imports.separate_lines import RowWithLines, choose_readings
+from ops.services.imports.list_readings import ListReadings
+from ops.services.imports.row_matching import RowMatch, TermRequests
 from ops.text.dates import dates_in_words, meetings_in_words
 from ops.text.formatting import printable_text
 from ops.text.meeting_times import hours_in_words
@@ -26,8 +25,9 @@ from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.headcount import seats_in
 from projections.rooms.domain.meeting_times import has_weeks_per_meeting, meetings
 from projections.rooms.domain.placements import times_by_overlap_count
-from projections.rooms.history.store import DENIED
-from projections.rooms.planning.preview import ImportedRequest
+from projections.rooms.domain.requested_dates import resolve_dates
+from projections.rooms.domain.term_calendar import InvalidDates
+from projections.rooms.history.store import DENIED, RELEASED
 from projections.rooms.policies.best_fit import rooms_suitable_for
 from projections.rooms.queries.placements import PlacedSection
 
@@ -67,17 +67,15 @@ def copy_file_with_rooms(
     `describe` translates an import note.
     """
     source = read_candidate_tables(data)
-    imported, rows = _parse_as_imported(source, requests, faculties, options)
+    readings = ListReadings(source, requests, faculties, options)
+    imported = readings.first
     results = dict(_skipped_rows(imported, describe))
-    matches = requests.match_rows([row for row, _ in rows])
-    for row, lines in rows:
-        if row.transaction_id in matches.ambiguous:
-            result = "", translate("copy.ambiguous")
-        else:
-            result = _row_rooms_and_note(
-                requests.with_stored_dates(row), matches.requests.get(row.transaction_id), requests, translate
-            )
-        results.update(dict.fromkeys(lines, result))
+    matches, ambiguous = readings.match_lines()
+    for line, match in matches.items():
+        if line in ambiguous:
+            results[line] = "", translate("copy.ambiguous")
+        elif match.booking is not None or line not in results:
+            results[line] = _row_rooms_and_note(match, requests, translate)
     text = printable_text if imported.sheets else _escape_csv_text
     cells = {row: (text(room), text(note)) for row, (room, note) in results.items()}
     words = SECTIONS if imported.has_hours else REQUEST_COLUMNS
@@ -86,26 +84,6 @@ def copy_file_with_rooms(
     copy = with_result_columns(data, source, cells, words, columns, imported.sheets)
     with_room = sum(bool(room) for room, _ in results.values())
     return FileWithRooms(copy, imported.notes, with_room, len(results) - with_room)
-
-
-def _parse_as_imported(
-    source: DecodedFile, requests: TermRequests, faculties: Mapping[int, str], options: ReadOptions
-) -> tuple[RequestImport, list[RowWithLines]]:
-    """Read a file as it was imported, inferring the faculty and `apart` from the term's requests."""
-    options = options._replace(first_day=options.first_day if requests.calendar is None else None)
-
-    def read(faculty_id: int | None, *, apart: bool = options.apart) -> RequestImport:
-        changed = options._replace(faculty_id=faculty_id, apart=apart)
-        return requests.reader.read(source, faculties, changed, cross_listing=False)
-
-    faculty_id = ANY_FACULTY if options.faculty_id is None else options.faculty_id
-    if faculty_id == ANY_FACULTY and requests.has_names_across_faculties:
-        with suppress(InvalidImportFile):  # sheet names and college columns count only without a default faculty
-            imported = read(None)
-            if imported.requests and not imported.unknown_faculties:
-                return imported, choose_readings(imported, lambda: read(None, apart=True), requests)
-    imported = read(faculty_id)
-    return imported, choose_readings(imported, lambda: read(faculty_id, apart=True), requests)
 
 
 def _escape_csv_text(text: str) -> str:
@@ -132,28 +110,27 @@ def _skipped_rows(
         yield row, ("", "; ".join(texts))
 
 
-def _row_rooms_and_note(
-    row: ImportedRequest, request: TermRequest | None, requests: TermRequests, translate: Translations
-) -> tuple[str, str]:
+def _row_rooms_and_note(match: RowMatch, requests: TermRequests, translate: Translations) -> tuple[str, str]:
     """Return a row's rooms and note."""
-    requirements = row.requirements
-    if request is not None and request.headcount:  # no single room has to seat everyone
-        requirements = requirements._replace(seats=request.current.seats)
-    is_unsatisfiable = (
-        request is not None and request.result == DENIED and not rooms_suitable_for(requests.catalog, requirements)
-    )
-    if request is None or is_unsatisfiable:
-        # Earlier releases did not log a request that no room could satisfy.
-        if rooms_suitable_for(requests.catalog, requirements):
-            return "", translate("copy.not_requested", term=requests.term)
+    requirements = match.row.requirements
+    with suppress(InvalidDates):  # such a row was never requested
+        requirements = resolve_dates(requirements._replace(since=""), requests.calendar)
+    booking = match.booking
+    if booking is not None and booking.headcount:  # no single room has to seat everyone
+        requirements = requirements._replace(seats=booking.requirements.seats)
+    # Earlier releases did not log a request that no room could satisfy.
+    if (booking is None or booking.state == DENIED) and not rooms_suitable_for(requests.catalog, requirements):
         largest = max((room.seats for room in requests.catalog.rooms), default=0)
-        return "", translate("copy.too_large", count=largest) if requirements.seats > largest > 0 else translate(
-            "copy.unsuitable"
-        )
-    if (section := request.section) is None:
-        return "", translate(f"copy.results.{request.result}")
+        if requirements.seats > largest > 0:
+            return "", translate("copy.too_large", count=largest)
+        return "", translate("copy.unsuitable")
+    if booking is None:
+        return "", translate("copy.not_requested", term=requests.term)
+    if (section := requests.section_of(match)) is None:
+        result = booking.reported_state if match.borrowed_times is None else RELEASED
+        return "", translate(f"copy.results.{result}")
     rooms_at_once = len(times_by_overlap_count(placement.when.times for placement in section.placements))
-    rooms = _usual_rooms(section, max(sum(request.counts), rooms_at_once))
+    rooms = _usual_rooms(section, max(sum(booking.listed_room_counts), rooms_at_once))
     notes = list(_describe_room_exceptions(section, rooms, translate))
     has_other_weeks = requirements.weeks and section.fit.weeks and requirements.weeks != section.fit.weeks
     if requirements.hours != section.fit.hours or has_other_weeks:
@@ -171,8 +148,8 @@ def _row_rooms_and_note(
         if 0 < room.seats < seats:
             notes.append(translate("copy.over_capacity", room=room.id, seats=room.seats, students=seats))
     total = seats_in(requests.catalog, map(requests.catalog.ids.index, rooms))
-    if 0 < total < request.headcount:
-        notes.append(translate("copy.over_capacity", room=", ".join(rooms), seats=total, students=request.headcount))
+    if 0 < total < booking.headcount:
+        notes.append(translate("copy.over_capacity", room=", ".join(rooms), seats=total, students=booking.headcount))
     if section.fit.also:
         notes.append(translate("copy.cross_listed", names=", ".join(section.names)))
     return ROOM_SEPARATOR.join(rooms), "; ".join(dict.fromkeys(notes))

@@ -79,6 +79,8 @@ def test_id_column_breaks_no_tie(registrar):
 @pytest.mark.parametrize("seats", [20, 80], ids=["both booked", "one denied"])
 def test_rooms_are_written_into_the_rows_with_their_crns(registrar, seats):
     send(registrar, rows(1, 2, seats=seats))
-    requests = registrar.read(HEADER + rows(2, 1, seats=seats)).requests
-    matches = TermRequests(registrar.history, TERM).match_rows(requests).requests
+    parsed_file = registrar.read(HEADER + rows(2, 1, seats=seats))
+    requests = parsed_file.requests
+    matched = TermRequests(registrar.history, TERM).match_rows(parsed_file)
+    matches = {match.row.transaction_id: match.booking for match in matched}
     assert [matches[request.transaction_id].origin.row_id for request in requests] == ["2", "1"]
