@@ -43,6 +43,7 @@ class RecordedState(WriteModel):
         if (calendar := record.calendar_at(seq)) is not None:
             self.term.set_calendar(calendar, ())
         self.add_term(self.term)
+        self.last_change_seq = record.opened_seq
         self._outcomes: dict[TransactionKey, TransactionOutcome] = {}
         for booking in history.bookings(term):
             self._add_booking(booking.at(seq))
@@ -59,6 +60,9 @@ class RecordedState(WriteModel):
         key = booking.faculty_id, request_id_of(booking.transaction_id)
         parameters = booking.parameters
         classrooms, labs, mobile = booking.proposed_rooms if booking.confirmed_seq else ((), (), ())
+        self.last_change_seq = max(
+            self.last_change_seq, booking.answered_seq, booking.ended_seq, *booking.revision_seqs
+        )
         is_corrected = bool(booking.revision_seqs)
         self._outcomes[key] = TransactionOutcome(
             ending=_ENDINGS[booking.state],

@@ -84,10 +84,12 @@ class TermRequests:
         self.catalog = history.terms[term].catalog
         self.reader = ListReader.for_term(history, None, term, list_name=None)
         self._first_day = first_day
-        today = today or viewed_day(history)
-        # After the term's last day, an import no longer looks for the bookings of changed rows.
-        self._since = str(min(today, self.calendar.last) if self.calendar else today)
         self._state = RecordedState(history, term)
+        today = today or viewed_day(history)
+        # An import tells exams from classes by their coming meetings, so it must be one from before the term's end.
+        if self.calendar is not None and today > self.calendar.last:
+            today = min(history.moment(self._state.last_change_seq).day, self.calendar.last)
+        self._since = str(today)
         self._import_history = read_import_history(history, term)
         self._bookings = {booking.key: booking for booking in history.bookings(term) if not booking.owner}
         self._bookings_by_seq = {booking.answered_seq: booking for booking in self._bookings.values()}
