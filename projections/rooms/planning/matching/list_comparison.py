@@ -22,7 +22,7 @@ from projections.rooms.planning.matching.exchanges import ExchangeFinder
 from projections.rooms.planning.matching.last_meetings import pair_last_rows
 from projections.rooms.planning.matching.list_coverage import ListCoverage
 from projections.rooms.planning.matching.list_kinds import ListKind
-from projections.rooms.planning.matching.meeting_edits import MeetingEdits
+from projections.rooms.planning.matching.meeting_edits import MeetingEdits, is_booked_by_date
 from projections.rooms.planning.matching.moved_meetings import MovedMeetingMatcher
 from projections.rooms.planning.matching.regrouping import Exchange, Section, sections_of
 from projections.rooms.planning.matching.returning_rows import ReleasedSections
@@ -283,9 +283,13 @@ class ListComparison:
     ) -> Iterator[tuple[int, MeetingEdits]]:
         for row in rows:
             comparison = compared[row.index]
-            if comparison.booking and comparison.amendment and comparison.amendment.dates:
-                edits = self._merger.meeting_edits(comparison.booking, row)
-                if edits and edits.removed:
+            booking, amendment = comparison.booking, comparison.amendment
+            if booking is None or amendment is None:
+                continue
+            # Dates at the same weekly time can arrive as weeks.
+            if amendment.dates or (amendment.weeks and is_booked_by_date(booking.outcome.fit)):
+                edits = self._merger.meeting_edits(booking, row)
+                if edits and (edits.removed or edits.dormant):
                     yield row.index, edits
 
     def _remove_missing_members(

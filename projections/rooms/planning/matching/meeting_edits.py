@@ -12,7 +12,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from datetime import timedelta
+from datetime import date, timedelta
 from functools import lru_cache
 from itertools import product
 from typing import TypeAlias
@@ -25,7 +25,7 @@ from projections.rooms.domain.meeting_times import Hours, is_weekly
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import resolve_dates, week_numbering_calendar
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.domain.series import Series, dated_span_of, pair_meetings
+from projections.rooms.domain.series import Series, dated_span_of, match_dormant_cancellations, pair_meetings
 from projections.rooms.domain.series_requirements import with_series, without_dates
 from projections.rooms.domain.term_calendar import InvalidDates, Occurrence, TermCalendar, parse_date
 from projections.rooms.planning.row_dates import is_short_event
@@ -35,12 +35,16 @@ Meetings: TypeAlias = frozenset[Occurrence]
 
 @dataclass(frozen=True, slots=True)
 class MeetingEdits:
-    """A booking's meetings from `since` on, as they were `imported` and as they are `booked` now."""
+    """A booking's meetings from `since` on, as they were `imported` and as they are `booked` now.
+
+    `dormant` are the cancelled meetings that an earlier list dropped. They stay cancelled if their dates return.
+    """
 
     calendar: TermCalendar
     since: str
     imported: Meetings
     booked: Meetings
+    dormant: Meetings = frozenset()
 
     @staticmethod
     def between(
@@ -52,7 +56,8 @@ class MeetingEdits:
             return None
         since = str(date_scope(term_calendar, since).first or "")
         listed = listed_meetings(imported, calendar, since)
-        return MeetingEdits(calendar, since, listed, booked_meetings(current.times, calendar, since))
+        dormant = Series.of(current, calendar).dormant_cancellations if current.series else frozenset()
+        return MeetingEdits(calendar, since, listed, booked_meetings(current.times, calendar, since), dormant)
 
     @property
     def removed(self) -> Meetings:
@@ -114,17 +119,22 @@ class MeetingEdits:
             has_new_weekday = _weekly_hours(new) in recurring and last_meetings.get(_weekly_hours(old), old) <= old
             if new.day == old.day or has_new_weekday:
                 successors[old] = new
+        for old, new in match_dormant_cancellations(self.dormant, self.imported, self.coming(listed)).items():
+            if new not in self.booked:
+                successors[old] = new
         return successors
 
     def with_cancelled_dates(self, merged: Requirements, listed: Meetings) -> Requirements:
         """Record in a booking that got the merged dates which ones are cancelled, so that they can be restored."""
         moved = set(self.originals.values())
-        cancelled = {new for old, new in self.successors(listed).items() if old not in moved}
+        successors = self.successors(listed)
+        cancelled = {new for old, new in successors.items() if old not in moved}
         series = Series.of(merged, self.calendar)
         dates = (series.cancelled_dates - self.removed) | cancelled
-        return (
-            merged if dates == series.cancelled_dates else with_series(merged, replace(series, cancelled_dates=dates))
-        )
+        dormant = {meeting for meeting in self.removed if not _skips_date(listed, meeting.day)} | self.dormant
+        recorded = replace(series, cancelled_dates=dates)
+        recorded = recorded.with_dormant_cancellations(dormant.difference(successors, listed))
+        return merged if recorded == series else with_series(merged, recorded)
 
     def meetings_of(self, times: Requirements) -> Meetings:
         return listed_meetings(times, self.calendar)
@@ -194,6 +204,12 @@ def with_meetings(requirements: Requirements, meetings: Meetings, calendar: Term
 def meetings_overlap(meetings: Iterable[Occurrence], others: Iterable[Occurrence]) -> bool:
     pairs = product(meetings, others)
     return any(one.day == other.day and one.start < other.end and other.start < one.end for one, other in pairs)
+
+
+def _skips_date(listed: Meetings, day: date) -> bool:
+    """Return whether a list has a date's weekday both before and after it, and so records a cancellation itself."""
+    days = [meeting.day for meeting in listed if meeting.day.weekday() == day.weekday()]
+    return bool(days) and min(days) < day < max(days)
 
 
 def _weekly_hours(meeting: Occurrence) -> tuple[int, int, int]:
