@@ -4,35 +4,8 @@ from __future__ import annotations
 
 from itertools import combinations
 
-from projections.rooms.domain.meeting_times import hour_texts
-from tests.laws.course_list import WEEKDAYS, times_of_row
+from tests.laws.course_list import times_of_row
 from tests.laws.exceptions.table import known_fault
-
-
-@known_fault("effect", "naming only a class's future instructor again does not bring the handover forward")
-def _(case):
-    if case.kind != "hand_over" or case.change.differences:
-        return False
-    own = [each for each in case.change.before if each.section == case.step["meeting"][0]]
-    return any(case.booking_before(each).requirements.accounts == (case.step["person"],) for each in own)
-
-
-@known_fault("effect", "editing a list of accounts gives a former substitute no meetings that have no instructor")
-def _(case):
-    if case.kind != "hand_over" or case.step["scope"]:
-        return False
-    own = [each for each in case.change.before if each.section == case.step["meeting"][0]]
-    return any(
-        not each.people and case.step["person"] in case.booking_before(each).requirements.accounts for each in own
-    )
-
-
-@known_fault("cancelled", "a weekday that returns to a class has no cancellations")
-def _(case):
-    if (case.section, *case.subject.time) in case.story.moved:
-        return False
-    pattern = hour_texts(case.booking_before(case.subject).requirements.hours)
-    return case.listed and not any(text.startswith(WEEKDAYS[case.subject.day.weekday()].upper()) for text in pattern)
 
 
 @known_fault("mail", "a lecturer gets a mail when their parallel groups swap rooms")
