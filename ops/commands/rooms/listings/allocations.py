@@ -90,7 +90,7 @@ def allocations(
     if into.path is None:
         print_allocations(history, selected, output, selected.first_day_to_show(history, at))
     else:
-        print_file_with_rooms(into, history, selected, cluster, selected.first_day_to_show(history, at))
+        print_file_with_rooms(into, history, selected, cluster, at)
 
 
 @click.command("list")

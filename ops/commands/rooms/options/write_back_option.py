@@ -14,7 +14,8 @@ import click
 from ops.commands.rooms.options.default_term import default_term, find_config_for_log
 from ops.commands.terminal.options import Command, columns_option, duration_option, sheet_option
 from ops.config.cluster_options import ClusterOptions
-from ops.services.listings import AllocationFilter, require_term
+from ops.log.log_point import LogPoint
+from ops.services.listings import AllocationFilter, require_term, viewed_day
 from ops.text.formatting import format_count, printable_text
 from ops.text.output_formats import TABLE
 from ops.text.translations import get_translations
@@ -82,7 +83,7 @@ def print_file_with_rooms(
     history: RequestHistory,
     allocation_filter: AllocationFilter,
     cluster: ClusterOptions,
-    today: date | None,
+    at: LogPoint | None,
 ) -> None:
     """Write the copy to stdout, and a summary to stderr. Raise OperationError."""
     # Imported here, so that listing allocations does not load the importer.
@@ -101,7 +102,7 @@ def print_file_with_rooms(
     options = ReadOptions(
         allocation_filter.faculty_id, into.columns, into.sheets, into.first_day, duration=into.duration
     )
-    requests = TermRequests(history, term, today)
+    requests = TermRequests(history, term, allocation_filter.first_day_to_show(history, at), viewed_day(history, at))
     try:
         with into.path.open("rb") as file:
             data = read_content(file)
