@@ -11,15 +11,15 @@ from projections.rooms.commands import CONFLICT, DENIED, INVALID, Result
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.limits import LABELS_ASKED_MAX
 from projections.rooms.domain.name_matching import normalize_name
-from projections.rooms.domain.origin import Origin, stated_times
+from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
+from projections.rooms.planning.borrowed_meetings import find_borrowed_times, rooms_of_borrowed_times
 from projections.rooms.planning.import_ids import derive_next_id
 from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.matching.list_comparison import ListComparison, RowComparison
-from projections.rooms.planning.matching.meeting_edits import booked_meetings, listed_meetings
 from projections.rooms.planning.matching.row_changes import FACULTY, FieldChange
 from projections.rooms.planning.preview_results import PreviewRow, RowsByIndex, UnlistedMember, UnpairedBooking
 from projections.rooms.planning.row_dates import limit_row_from_today
@@ -42,6 +42,7 @@ class RowPreparer:
         self._dry_run = dry_run
         self._term = term
         self._options = options
+        self._history = history
         self._withdrawn_seqs = history.withdrawn
         self._rooms_by_label = catalog_index(term.catalog).labelled
         self.retried: dict[int, PreviewRow] = {}
@@ -129,6 +130,9 @@ class RowPreparer:
         is_amended = comparison.amendment is not None or comparison.room_amendment is not None
         # The outcome of a spread booking has its headcount as seats, unlike the one that the servers answer from.
         result = self._dry_run.stored_result(original, None if original.is_spread else outcome)
+        borrowed = find_borrowed_times(comparison, self._term, self._history)
+        if borrowed:
+            result = result._replace(now=rooms_of_borrowed_times(borrowed, booking, self._term))
         has_other_room = not row.keeps_room and bool(row.room) and booking.origin.room not in ("", row.room)
         return PreviewRow(
             _with_dates(row, row.fit, self._term.calendar),
@@ -137,7 +141,7 @@ class RowPreparer:
             had=0,
             alike=(),
             former=self._superseded_allocations(comparison.former),
-            is_released=booking.is_released and not self._is_finished_part(row, booking),
+            is_released=booking.is_released if borrowed is None else not borrowed,
             original=original,
             is_amended=is_amended,
             has_other_features=self._has_other_features(row, booking),
@@ -148,17 +152,6 @@ class RowPreparer:
             postponed=comparison.postponed,
             has_other_room=has_other_room and booking.is_active,
         )
-
-    def _is_finished_part(self, row: ImportedRequest, booking: TermBooking) -> bool:
-        """Return whether a row's meetings took place in a booking before an import released it."""
-        calendar = self._term.calendar
-        if calendar is None or booking.outcome.seq not in self._withdrawn_seqs:
-            return False
-        past_days = {meeting.day for meeting in calendar.occurrences(booking.past_times(self._term))}
-        meetings = listed_meetings(stated_times(row.requirements), calendar)
-        booked_days = {meeting.day for meeting in booked_meetings(booking.outcome.hours, calendar)}
-        own_days = booked_days.intersection(meeting.day for meeting in meetings)
-        return bool(own_days) and own_days <= past_days
 
     def _has_other_features(self, row: ImportedRequest, booking: TermBooking) -> bool:
         requirements, current = row.requirements, booking.outcome.fit
