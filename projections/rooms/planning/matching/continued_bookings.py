@@ -113,6 +113,9 @@ class SectionBookings:
         found = [each for each in named if each.request.faculty_id == faculty_id or len(each.names) > 1]
         if not found and self._by_other_key:
             found = [booking for key in self._other_keys(row) for booking in self._by_other_key.get(key, ())]
+        elif len(found) < len(named):  # a part that was over stayed with the section's former faculty
+            left = [booking for key in self._other_keys(row) for booking in self._by_other_key.get(key, ())]
+            found += [booking for booking in left if booking.names == row.names]
         return [booking for booking in dict.fromkeys(found) if _has_same_room_kind(row, booking)]
 
     @cached_property
