@@ -303,7 +303,7 @@ def pages_work(change):
 
 
 def copy_shows_reported_rooms(change):
-    """`allocations --into` matches rows with bookings by its own rules, and must agree with the import."""
+    """`allocations --into` must agree with the import, although it does not know the import's options."""
     listed = change.sent_list
     if not listed or change.action.call:
         return
@@ -314,12 +314,30 @@ def copy_shows_reported_rooms(change):
         # The rooms of a refused row are those of the bookings that it could not change.
         if result["line"] and result["status"] == "ACCEPTED":
             row = copy[result["line"]]
-            shown = set(row["Aulario room"].split(ROOM_SEPARATOR)) - {""}
             reported = set(result["rooms"])
-            # Of a class that changes rooms, the cell has only the usual one.
-            if shown - reported or (reported and not shown):
+            if not any(_shows_rooms(copy[line], reported) for line in _lines_of_result(change, result["line"])):
                 text = f"the import reported {sorted(reported)} for line {result['line']}, but --into shows {row}"
                 yield Violation(text, section_of_row(row), result)
+
+
+def _lines_of_result(change, first):
+    """Yield the lines of which any may show a result's booking, if each of them has a booking of its own.
+
+    Nothing tells equal lines apart, and an import does not log that it took lines with equal times for duplicates.
+    """
+    lines = dict(enumerate(change.sent_list.lines, 2))
+    reported = {result["line"] for result in change.outcome.rows}
+    row = lines[first]
+    for line, other in lines.items():
+        has_same_meetings = section_of_row(other) == section_of_row(row) and times_of_row(other) == times_of_row(row)
+        if other == row or (has_same_meetings and line not in reported):
+            yield line
+
+
+def _shows_rooms(row, rooms):
+    """Of a class that changes rooms, the cell has only the usual one."""
+    shown = set(row["Aulario room"].split(ROOM_SEPARATOR)) - {""}
+    return shown <= rooms and bool(shown) == bool(rooms)
 
 
 # -- Progress. A product that refused everything would obey the laws above.
