@@ -196,7 +196,8 @@ class ImportCheck:
         requests = [row.request for row in self._rows]
         bookings = []
         for stored in term_bookings(self._state, term, outcomes, requests, history, since):
-            booking = _Booking(stored, term.calendar, first_day, chosen_rooms={})
+            cancelled = history.cancelled_dates.get(stored.outcome.seq, ())
+            booking = _Booking(stored, term.calendar, first_day, cancelled, chosen_rooms={})
             if stored.is_moved_by_hand and (sources := history.room_sources.get(stored.outcome.seq)):
                 booking.record_chosen_rooms(term, sources.by_hand)
             bookings.append(booking)
@@ -231,6 +232,7 @@ class _Booking:
     stored: TermBooking
     calendar: TermCalendar
     first_day: date
+    dates_cancelled_by_hand: Collection[Occurrence]
     chosen_rooms: dict[Occurrence, set[str]]
 
     @property
@@ -275,7 +277,10 @@ class _Booking:
             dates = _meetings_at(outcome.hours, self.calendar, date.min)
             cancelled = list(dates) if len(dates) == 1 else []
         elif outcome.now is not None and outcome.fit.hours:
-            cancelled = Series.of(outcome.fit, self.calendar).cancelled_meetings
+            series = Series.of(outcome.fit, self.calendar)
+            # In a running term, a date that a list has dropped is stored like one that was cancelled by hand.
+            dropped = series.cancelled_dates.difference(self.imported_meetings, self.dates_cancelled_by_hand)
+            cancelled = [meeting for meeting in series.cancelled_meetings if meeting not in dropped]
         else:
             cancelled = []
         weeks = _weeks_of(self.imported_meetings, self.calendar)
