@@ -64,6 +64,8 @@ class RowPairing:
         # The latest request explains why a row has no room.
         self._ended = [booking for booking in reversed(self._own) if not booking.is_active]
         self._outside_list = [each for each in bookings if each.is_active and not self.is_from_this_list(each)]
+        unnamed = [each for each in bookings if each.has_origin and not each.origin.list_name] if list_name else []
+        self._unnamed = [each for each in unnamed if each.is_active] + [each for each in unnamed if each.is_released]
         self._pool = PairingPool(rows, may_change)
         self.absent_members: dict[TermBooking, list[Section]] = {}
         self.faculty_ids = {faculty_id for row in rows for faculty_id, _ in sections_of(row)}
@@ -108,6 +110,9 @@ class RowPairing:
         self._pair_by_current_values()
         pool.pair_by_crn(self._ended, weekly_key, self._is_unchanged)
         pool.pair_first_matches(_with_origins(self._ended), weekly_key, self._is_unchanged)
+        # A list that gets a name also keeps the bookings that were edited or cancelled since its last import.
+        pool.pair_by_crn(self._unnamed, weekly_key, self._is_unchanged)
+        pool.pair_first_matches(self._unnamed, weekly_key, self._is_unchanged)
 
     def _pair_unchanged_by_crn(self) -> None:
         """Tell equal rows apart by their CRNs. Their transaction ids depend on their order, so this comes first."""
