@@ -88,19 +88,15 @@ def has_two_readings(run, idle):
 
 
 def _looks_like_last_meetings(run):
-    """Most exams of the list are new or moved, and lie in the only week that their classes have left."""
-    booked = {(each.course, each.slot) for each in run.before if each.kind != CLASSES}
+    """Half of the list's exams lie in the only week that their classes have left, or had."""
+    this_week = week_of(run.sent.day)
     count = 0
     for entry in run.sent.entries:
-        class_weeks = {
-            week_of(each.slot.day) for each in run.before if (each.course, each.kind) == (entry.course, CLASSES)
-        }
-        is_in_last_week = class_weeks & entry.weeks and class_weeks - {week_of(run.sent.day)} <= entry.weeks
-        if any((entry.course, slot) not in booked for slot in entry.slots):
-            count += bool(is_in_last_week)
-        else:
-            count -= 1
-    return count > 0
+        own = [each for each in run.before if (each.course, each.kind) == (entry.course, CLASSES)]
+        class_weeks = {week_of(each.slot.day) for each in own} or {this_week}
+        if class_weeks & entry.weeks and class_weeks - {this_week} <= entry.weeks:
+            count += 1
+    return 2 * count >= len(run.sent.entries)
 
 
 def _is_absent_part(run, idle):

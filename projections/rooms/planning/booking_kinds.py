@@ -13,11 +13,14 @@ from projections.rooms.domain.requirements import Requirements
 from projections.rooms.planning.row_dates import is_short_event
 
 
+def has_consecutive_weeks(times: Requirements) -> bool:
+    return bool(times.weeks & (times.weeks >> 1))
+
+
 def may_be_tests(times: Requirements) -> bool:
     """Return whether these are a few separate dates, as a course's tests are, and not a series of consecutive weeks."""
-    weeks = times.weeks
-    is_series = is_weekly(times.times) and weeks & (weeks >> 1)
-    return 0 < weeks.bit_count() <= TEST_WEEKS_MAX and not is_series
+    is_series = is_weekly(times.times) and has_consecutive_weeks(times)
+    return 0 < times.weeks.bit_count() <= TEST_WEEKS_MAX and not is_series
 
 
 def is_exam_booking(origin: Origin, first_requirements: Requirements) -> bool:

@@ -18,13 +18,14 @@ from itertools import chain
 
 from projections.rooms.domain.limits import TEST_WEEKS_MAX
 from projections.rooms.domain.meeting_times import is_weekly
-from projections.rooms.planning.booking_kinds import may_be_tests
+from projections.rooms.planning.booking_kinds import has_consecutive_weeks, may_be_tests
 from projections.rooms.planning.matching.continued_bookings import (
     Continuation,
     Evidence,
     ListedMeetings,
     SectionBookings,
     find_continuations,
+    have_same_values,
     weeks_of,
 )
 from projections.rooms.planning.matching.list_row import ListRow
@@ -124,7 +125,7 @@ class ListKind:
         if is_mostly_classes and has_several_meetings and not self._may_be_only_tests:
             return Kind.CLASSES
         if not self._long_rows:
-            return Kind.UNSURE if class_count > exam_count or not self._rows else Kind.EXAMS
+            return Kind.UNSURE if not self._rows or self._may_have_last_meetings(class_count) else Kind.EXAMS
         # A first list of classes can include the exams that were imported before it.
         is_first_class_list = not self.running_classes and not self._has_only_test_dates
         if exam_count and not is_first_class_list:
@@ -132,6 +133,27 @@ class ListKind:
         if self._may_be_only_tests or any(map(self._is_far_shorter_than_class, self._long_rows)):
             return Kind.UNSURE
         return Kind.CLASSES
+
+    def _may_have_last_meetings(self, class_count: int) -> bool:
+        """Return whether a list of short rows resembles the end of the classes at least as much as the exams."""
+        moved_count = sum(map(self._may_be_moved_class, self._exam_rows))
+        class_count += moved_count
+        # A single meeting in a class's last week is weak evidence for an exam, because the class has that week too.
+        exam_count = sum(self._shares_meetings(row) for row in self._exam_rows) - moved_count
+        return class_count > 0 and class_count >= exam_count
+
+    def _shares_meetings(self, row: ListRow) -> bool:
+        return any(each.evidence == Evidence.MEETINGS for each in self.continuations[row])
+
+    def _may_be_moved_class(self, row: ListRow) -> bool:
+        """An unsure list books a class's last meeting on a new day as an exam. That must not settle its next import."""
+        weeks = weeks_of(self._meetings.coming(row))
+        for booking in self.candidates[row]:
+            is_in_its_weeks = bool(weeks) and weeks <= weeks_of(self._meetings.whole(booking))
+            is_ending = self._meetings.later_weeks(self._meetings.coming(booking)) <= weeks
+            if booking.is_class and is_in_its_weeks and is_ending and have_same_values(row, booking):
+                return True
+        return False
 
     def _repeats_class_list(self) -> bool:
         """Return whether the list continues half of the classes in their own form, as dates or as series."""
@@ -142,7 +164,13 @@ class ListKind:
         return bool(continued) and 2 * len(continued) >= len(self.running_classes)
 
     def _evident_continuations(self, row: ListRow) -> list[Continuation]:
-        return [each for each in self.continuations.get(row, ()) if each.evidence >= Evidence.LAST_WEEK]
+        found = []
+        for each in self.continuations.get(row, ()):
+            # One date in a class's last week is its exam if it has another title.
+            is_last_week = each.evidence == Evidence.LAST_WEEK and _title_of(row) == _title_of(each.booking)
+            if is_last_week or each.evidence >= Evidence.WEEKS:
+                found.append(each)
+        return found
 
     @cached_property
     def _exam_rows(self) -> set[ListRow]:
@@ -151,7 +179,7 @@ class ListKind:
         for row in self.continuations:
             found = self._evident_continuations(row)
             # A long row at other hours may be a class that has its exam's weeks.
-            is_certain = may_be_tests(row.origin.times) or any(each.evidence == Evidence.MEETINGS for each in found)
+            is_certain = may_be_tests(row.origin.times) or self._shares_meetings(row)
             if found and is_certain and all(each.booking.is_exam for each in found):
                 rows.add(row)
         return rows
@@ -176,8 +204,10 @@ class ListKind:
 
     @cached_property
     def _may_be_only_tests(self) -> bool:
-        """Whether the list has a few dates in each row, and continues none of the classes that had more."""
+        """Whether the list has a few dates in each row, and continues none of the classes that meet more often."""
         longer = {booking for booking in self.running_classes if not booking.may_be_tests}
+        if self._long_rows and not any(has_consecutive_weeks(row.origin.times) for row in self._long_rows):
+            longer.update(booking for booking in self.running_classes if has_consecutive_weeks(booking.origin.times))
         return bool(longer) and longer.isdisjoint(self._continued_classes) and self._has_only_test_dates
 
     def _is_far_shorter_than_class(self, row: ListRow) -> bool:
@@ -191,6 +221,10 @@ class ListKind:
     @cached_property
     def _last_week(self) -> int:
         return max(weeks_of(self._meetings.whole(*self._rows)), default=0)
+
+
+def _title_of(item: Item) -> str:
+    return dict(item.origin.details).get("title", "")
 
 
 def _is_series(row: ListRow) -> bool:

@@ -182,3 +182,47 @@ def test_renamed_course_keeps_its_booking_in_a_list_without_past_meetings(office
 def test_courses_with_different_codes_or_none_are_not_renamed(office, old, new):
     office.send(ranged(old, "Mo 8-10"))
     assert office.send(ranged(new, "Mo 8-10")) == ["new"]
+
+
+@pytest.mark.parametrize("unchanged", ["", dated("Art", "Mo We 8-10", [10])])
+def test_repeating_an_unsure_list_releases_no_exam(office, unchanged):
+    office.send(dated("Art", "Mo We 8-10") + dated("Law", "Tu 10-12") + dated("Music", "Th 8-10"))
+    office.send(dated("Art", "Fr 14-16", [10]) + dated("Law", "Fr 16-18", [10]) + dated("Music", "Fr 12-14", [10]))
+    office.advance(10)
+    office.send(unchanged + dated("Law", "We 10-12", [10]), COMPLETE)
+    assert [office.times(course, 10)[-1] for course in ("Art", "Law", "Music")] == ["Fr 14", "Fr 16", "Fr 12"]
+
+
+def test_last_meeting_on_a_new_weekday_does_not_take_the_exam(office):
+    office.send(dated("Art", "Tu Th 8-10") + dated("Law", "Mo 10-12"))
+    office.send(dated("Art", "Fr 14-16", [10]) + dated("Law", "Fr 16-18", [10]))
+    office.advance(10, "We")
+    office.send(dated("Art", "Th 8-10", [10]) + dated("Law", "We 10-12", [10]), COMPLETE)
+    assert (office.times("Art", 10)[-1], office.times("Law", 10)[1:]) == ("Fr 14", ["We 10", "Fr 16"])
+
+
+def test_exam_with_its_own_title_moves_into_the_last_week(office):
+    header = "Course,Section,Title,Date,Hours\n"
+    office.send(CLASSES)
+    office.send(f"Art,1,Final,{day(9, 'Fr')},14-16\n", header=header)
+    office.advance(9, "We")
+    assert office.send(f"Art,1,Final,{day(10, 'Fr')},14-16\n", header=header) == ["changed"]
+
+
+def test_four_tests_do_not_replace_a_class_of_six_dates(office):
+    office.send(dated("Art", "Mo 8-10", range(2, 8)) + dated("Law", "Tu 10-12", range(2, 8)))
+    assert office.send(dated("Art", "Fr 14-16", (3, 5, 7, 9)), COMPLETE) == ["new"]
+    assert weeks_at(office, "Art", "Mo 8") == weeks_at(office, "Law", "Tu 10") == list(range(2, 8))
+
+
+def test_list_that_gets_a_name_keeps_its_edits(office):
+    rows = dated("Art", "Mo 8-10") + ranged("Law", "Tu 8-10") + ranged("Music", "We 8-10")
+    office.send(rows)
+    office.cancel("Art", day(9))
+    office.run("change", office.booking("Law", day(9, "Tu")).transaction_id, "--seats", 45)
+    office.run("release", office.booking("Music", day(9, "We")).transaction_id, "--faculty", 1, "--reason", "dropped")
+    meetings = office.meetings("")
+    assert office.send(rows, COMPLETE, "--list", "classes") == ["changed", "changed", "unchanged"]
+    assert office.meetings("") == meetings
+    office.send(ranged("Zoology", "Fr 8-10"), COMPLETE)
+    assert len(office.meetings("Law")) == 10
