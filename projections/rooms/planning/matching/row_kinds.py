@@ -109,7 +109,9 @@ class RowKinds:
         listed_days = _days_of(continuation.listed)
         imported_days = _days_of(continuation.imported)
         if self._list.has_long_rows or has_other_booking or not is_ending:
-            return listed_days == imported_days and continuation.has_form_of_booking
+            is_only_moved = continuation.evidence == Evidence.LAST_WEEK and have_same_values(row, continuation.booking)
+            is_same_meeting = listed_days == imported_days or (is_only_moved and not has_other_booking)
+            return is_same_meeting and continuation.has_form_of_booking
         return self._list.kind == Kind.CLASSES or listed_days <= imported_days
 
     def _is_followed_by_exam_row(self, row: ListRow, continuation: Continuation) -> bool:

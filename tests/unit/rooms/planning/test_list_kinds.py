@@ -226,3 +226,13 @@ def test_list_that_gets_a_name_keeps_its_edits(office):
     assert office.meetings("") == meetings
     office.send(ranged("Zoology", "Fr 8-10"), COMPLETE)
     assert len(office.meetings("Law")) == 10
+
+
+def test_last_meeting_changes_its_weekday_beside_longer_classes(office):
+    office.send(dated("Art", "Th 8-10", range(1, 6)) + dated("Law", "Tu 10-12"))
+    office.advance(5)
+    assert office.send(dated("Art", "Tu 8-10", [5]) + dated("Law", "Tu 10-12", range(5, 11))) == [
+        "changed",
+        "unchanged",
+    ]
+    assert office.times("Art", 5) == ["Tu 8"]
