@@ -194,7 +194,7 @@ class ListKind:
         found = {}
         for each in chain.from_iterable(self.continuations.values()):
             is_evident = each.booking in self.running_classes and each.evidence >= Evidence.WEEKS
-            if is_evident and not _may_be_exams_in_meetings(each):
+            if is_evident and not _may_be_exams_of_class(each):
                 found[each.booking] = each
         return found
 
@@ -232,10 +232,15 @@ def _is_series(row: ListRow) -> bool:
     return is_weekly(times.times) and not is_short_event(times) and not may_be_tests(times)
 
 
-def _may_be_exams_in_meetings(continuation: Continuation) -> bool:
-    """Return whether rows omit meetings of a class, and have only one, or only a few dates of a weekly series."""
+def _may_be_exams_of_class(continuation: Continuation) -> bool:
+    """Return whether rows that continue a class could as well be its exams."""
     if continuation.listed >= continuation.imported:
         return False
+    has_only_short_rows = continuation.has_only_short_rows
+    # Tests can fill a class's last weeks, but a class rarely changes its hours and its other values at once.
+    has_same_values = all(have_same_values(row, continuation.booking) for row in continuation.rows)
+    if continuation.evidence == Evidence.WEEKS and has_only_short_rows and not has_same_values:
+        return True
     is_series = is_weekly(continuation.booking.origin.times.times)
-    has_few_dates = continuation.has_only_short_rows and not continuation.has_form_of_booking
+    has_few_dates = has_only_short_rows and not continuation.has_form_of_booking
     return len(continuation.listed) == 1 or (is_series and has_few_dates)

@@ -236,3 +236,10 @@ def test_last_meeting_changes_its_weekday_beside_longer_classes(office):
         "unchanged",
     ]
     assert office.times("Art", 5) == ["Tu 8"]
+
+
+def test_tests_in_each_remaining_week_leave_the_class(office):
+    office.send(dated("Art", "Th 12-14"))
+    office.advance(8)
+    office.send(dated("Art", "Tu 16-18", (8, 9, 10), students=45), COMPLETE)
+    assert office.times("Art", 9) == ["Tu 16", "Th 12"]
