@@ -356,9 +356,10 @@ class RowComparer:
         if booking.outcome.ending == CONFIRMED:  # and then released by hand
             if not has_new_times:  # a new enrollment does not revive a class that was cancelled
                 return RowComparison(row.request, booking)
+            keeps_cancellations = self._options.changes_bookings and row.index not in self._options.overruled
+            if keeps_cancellations and (request := self._request_for_added_dates(row, booking)):
+                return RowComparison(request, changes=changes)
             if self._options.replaces is None and not self.list_overrides_booking(row):
-                if request := self._request_for_added_dates(row, booking):
-                    return RowComparison(request, changes=changes)
                 return self.report_conflict(row, Conflict.RELEASED, [booking], changes)
             if self._overlapping_manual_bookings(row):  # someone has booked the section again
                 return self._compare_new_row(row)
