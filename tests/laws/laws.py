@@ -365,7 +365,8 @@ def lists_are_complete(change):
     if listed := change.sent_list:
         for section, rows in listed.sections.items():
             has_vanished = change.coming(change.before, section) and not change.coming(change.after, section)
-            weeks = {week_of(day) for day, _, _ in change.wanted_times(rows)}
+            days = [day for day, _, _ in change.wanted_times(rows) if not change.is_after_last_day(section, day)]
+            weeks = set(map(week_of, days))
             if has_vanished and weeks - change.story.edits.irregular_weeks(section):
                 yield Violation(f"{section} is listed, but has neither a room nor a place under Today", section)
             for meeting in _lost_meetings(change, section, rows):
