@@ -11,7 +11,7 @@ from collections.abc import Hashable, Sequence
 from functools import cached_property
 
 from projections.rooms.domain.limits import EXAM_WEEKS_MAX
-from projections.rooms.domain.meeting_times import SLOTS_A_DAY
+from projections.rooms.domain.meeting_times import SLOTS_A_DAY, hours_overlap
 from projections.rooms.planning.booking_kinds import is_exam_booking, may_be_tests
 from projections.rooms.planning.imported_request import CALENDAR_DATES
 from projections.rooms.planning.matching.continued_bookings import (
@@ -69,6 +69,8 @@ class RowKinds:
         """Return False if a row could get a booking of the other list only by a guess."""
         # Without an origin, it is unknown which list made a booking.
         if not booking.has_origin or any(each.booking is booking for each in self._followed.get(row, ())):
+            return True
+        if booking.is_short and self._has_only_new_hours(row, booking):
             return True
         if self._list.has_classes:
             return self._may_class_row_change(row, booking)
@@ -130,11 +132,19 @@ class RowKinds:
         # An exam in a class's last meeting needs its own room if it has another size or title.
         return shared_count > 1 or not booking.is_class or have_same_values(row, booking)
 
+    def _has_only_new_hours(self, row: ListRow, booking: TermBooking) -> bool:
+        """Return whether a row repeats a booking's days and values at overlapping hours, so that one room must do."""
+        has_same_days = _days_of(self._meetings.whole(row)) == _days_of(self._meetings.whole(booking))
+        overlaps = hours_overlap(row.origin.times.hours, booking.origin.times.hours)
+        return has_same_days and overlaps and have_same_values(row, booking)
+
     def _may_class_row_change(self, row: ListRow, booking: TermBooking) -> bool:
         if not booking.is_exam:
             return self._list.kind == Kind.CLASSES or not row.is_short
+        if not (is_exam(booking) and may_be_tests(booking.origin.times)):
+            return True  # it is a short course, which may have been imported on its own
         # A class's make-up date is not its exam, unless the list has exams too, or is the faculty's only one.
-        return not is_exam(booking) or self._follows_exam or not self._list.running_classes
+        return self._follows_exam or not self._list.running_classes
 
     def _may_exam_row_change(self, row: ListRow, booking: TermBooking) -> bool:
         if booking.is_exam:

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from dataclasses import replace
 
+from projections.rooms.domain.meeting_times import hours_overlap, is_weekly
 from projections.rooms.domain.origin import MEANS_WEEKS
 from projections.rooms.planning.matching.changed_meanings import (
     have_same_hours,
@@ -166,6 +167,7 @@ class RowPairing:
             self.absent_members |= regrouping.absent_members
             pool.remove_paired(rows)
         pool.pair_unambiguous_matches(bookings, weekly_key, _has_become_exam_or_course)
+        pool.pair_unambiguous_matches(bookings, lambda item: (item.request.faculty_id, item.names), _extends_series)
 
     def _pair_despite_unstated_fields(self, bookings: Sequence[TermBooking]) -> None:
         """Pair a section's only open row with its only booking, whose lab or few weeks the list does not state."""
@@ -268,6 +270,13 @@ def _with_origins(bookings: Iterable[TermBooking]) -> list[TermBooking]:
 
 def _has_become_exam_or_course(row: ListRow, booking: TermBooking) -> bool:
     return not is_same_activity(row, booking) and has_become_exam_or_course(row, booking, has_same_id=False)
+
+
+def _extends_series(row: ListRow, booking: TermBooking) -> bool:
+    """Return whether a weekly row overlaps a short course of its section, which would otherwise meet twice at once."""
+    old, new = booking.origin.times.times, row.origin.times.times
+    are_series = is_weekly(old) and is_weekly(new)
+    return are_series and booking.is_short and not row.is_short and hours_overlap(old, new)
 
 
 def _may_be_same_activity(row: ListRow, booking: TermBooking) -> bool:
