@@ -23,11 +23,11 @@ def other_list_notes(preview: ListPreview, translate: Translations) -> list[str]
             bookings.append(f"{section_name(booking.program, booking.fit)} ({times}, {booking.transaction_id[:8]})")
         count = len(preview.held_back)
         notes.append(translate("imports.held_back", bookings=_join(bookings, count, translate), count=count))
-    rows = [preview.rows[index] for index in preview.stored_as_classes]
+    rows = [preview.rows[index] for index in preview.rows_at_risk]
     names = list(dict.fromkeys(section_name(row.wish.program, row.wish.fit) for row in rows if not row.is_refused))
     if names:
         shown = _join(names[:_NAMED_MAX], len(names), translate)
-        notes.append(translate("imports.stored_as_classes", names=shown, count=len(names)))
+        notes.append(translate("imports.rows_at_risk", names=shown, count=len(names)))
     return notes
 
 

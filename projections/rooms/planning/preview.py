@@ -175,7 +175,7 @@ class ImportPreview:
             unlisted=list(map(preparer.describe_unpaired, comparison.unlisted)),
             unclear=[(key, preparer.describe_unpaired(booking)) for key, booking in comparison.unclear],
             held_back=list(map(preparer.describe_unpaired, comparison.held_back)),
-            stored_as_classes=comparison.stored_as_classes,
+            rows_at_risk=comparison.rows_at_risk,
             seq=self._seq,
             continuable=context.history.continuable,
         )

@@ -194,7 +194,7 @@ class UnlistedMember(NamedTuple):
         ("steps", "missing_members"),
         ("crowded_count",),
         ("listed_crowded_count",),
-        ("held_back", "stored_as_classes"),
+        ("held_back", "rows_at_risk"),
     ],
 )
 class ListPreview(NamedTuple):
@@ -221,7 +221,7 @@ class ListPreview(NamedTuple):
     missing_members: The sections that have left cross-listed classes.
     crowded_count: With `move`, the number of the term's bookings that still have a room with too few seats.
     listed_crowded_count: The number of such bookings in this list, with or without `move`.
-    held_back, stored_as_classes: What concerns the faculty's other list, of classes or exams; see `ListComparison`.
+    held_back, rows_at_risk: What concerns the faculty's other list, of classes or exams; see `ListComparison`.
     """
 
     rows: Sequence[PreviewRow]
@@ -249,7 +249,7 @@ class ListPreview(NamedTuple):
     crowded_count: int = 0
     listed_crowded_count: int = 0
     held_back: Sequence[UnpairedBooking] = ()
-    stored_as_classes: Sequence[int] = ()
+    rows_at_risk: Sequence[int] = ()
 
     @property
     def is_term_over(self) -> bool:

@@ -52,7 +52,7 @@ class ListComparison:
     - `missing`: the requests that this list made and that no row stands for any more
     - `unlisted`: other bookings of the list's faculties that no row names, such as those made by hand
     - `held_back`: the bookings that stay only because they may belong to the faculty's other list, of classes or exams
-    - `stored_as_classes`: the indexes of the rows whose bookings the faculty's list of classes would report as missing
+    - `rows_at_risk`: the indexes of the rows whose bookings the faculty's other list would report as missing
     - `unclear`: each entry of `ListContext.unclear` with each booking that its row may stand for
     - `missing_members`: by cross-listed class, the sections that have left the list while others stay
     - `remainders`: the new requests of such classes if only other faculties' members stay. They continue `rows`
@@ -91,7 +91,7 @@ class ListComparison:
         self.missing: list[TermBooking] = []
         self.unlisted: list[TermBooking] = []
         self.held_back: list[TermBooking] = []
-        self.stored_as_classes: list[int] = []
+        self.rows_at_risk: list[int] = []
         self.unclear: list[tuple[tuple[int | None, str], TermBooking]] = []
         self.missing_members: dict[TermBooking, list[Section]] = {}
         self.remainders: list[RowComparison] = []
@@ -135,7 +135,7 @@ class ListComparison:
         for index, (first, booking) in joined.items():
             compared[index] = RowComparison(requests[index], booking, same_as=first.index)
 
-        self.stored_as_classes = [row.index for row in rows if self._is_stored_as_class(row, compared[row.index])]
+        self.rows_at_risk = [row.index for row in rows if self._is_at_risk(row, compared[row.index])]
         self.rows = [compared[index] for index in range(len(requests))]
         self.remainders = [compared[row.index] for row in remainders]
 
@@ -238,11 +238,11 @@ class ListComparison:
     def _may_change(self, row: ListRow, booking: TermBooking) -> bool:
         return self._row_kinds.may_change(row, booking) and self._merger.may_change(row, booking)
 
-    def _is_stored_as_class(self, row: ListRow, comparison: RowComparison) -> bool:
+    def _is_at_risk(self, row: ListRow, comparison: RowComparison) -> bool:
         is_applied = comparison.amendment or not (comparison.booking or comparison.conflict)
         if not is_applied or self._options.list_name or not row.origin.times.hours:
             return False
-        return self._row_kinds.is_stored_as_class(row, comparison.booking)
+        return self._row_kinds.is_at_risk(row, comparison.booking)
 
     def _avoid_edited_parts(
         self, rows: Sequence[ListRow], unpaired: Sequence[TermBooking], compared: dict[int, RowComparison]

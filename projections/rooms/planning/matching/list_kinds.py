@@ -81,6 +81,11 @@ class ListKind:
         return {booking for booking in own if booking.is_class and self._meetings.coming(booking)}
 
     @cached_property
+    def has_exam_bookings(self) -> bool:
+        faculty_ids = {row.request.faculty_id for row in self._rows}
+        return any(each.is_exam and each.request.faculty_id in faculty_ids for each in self._bookings)
+
+    @cached_property
     def may_be_second_list(self) -> bool:
         """Whether the faculty's classes seem to come from another list."""
         if self._is_plain or (self.has_classes and any(map(_is_series, self._long_rows))):

@@ -84,11 +84,15 @@ class RowKinds:
             return not booking.is_exam
         return self._list.kind == Kind.UNSURE and bool(self._rows)
 
-    def is_stored_as_class(self, row: ListRow, booking: TermBooking | None) -> bool:
-        """Return whether a new or changed row of a second list gets a booking that the list of classes covers."""
+    def is_at_risk(self, row: ListRow, booking: TermBooking | None) -> bool:
+        """Return whether a new or changed row gets a booking that the faculty's other list would cover."""
         if not self._list.may_be_second_list or (booking is not None and not booking.is_exam):
             return False
-        return not is_exam_booking(row.origin, (booking or row).request.requirements)
+        if not is_exam_booking(row.origin, (booking or row).request.requirements):
+            return True
+        # It may be a class's last meeting, which a list of exams would now release.
+        is_unsure = booking is None and self._list.kind == Kind.UNSURE
+        return is_unsure and self._list.continues_class_list(row) and self._list.has_exam_bookings
 
     def _choose_continuations(self, row: ListRow) -> list[Continuation]:
         """Return what a row follows. If a class and its exam fit equally, the list's kind decides."""

@@ -45,7 +45,7 @@ def stop_sections(
         comparison.meeting_edits.pop(index, None)
     comparison.rows = rows[: len(requests)]
     comparison.remainders = rows[len(requests) :]
-    comparison.stored_as_classes = [index for index in comparison.stored_as_classes if index not in stops]
+    comparison.rows_at_risk = [index for index in comparison.rows_at_risk if index not in stops]
     comparison.exchanges = [each for each in comparison.exchanges if stops.keys().isdisjoint(each.indexes)]
 
     sections = {section for index in stops for section in _sections_of(rows[index].request)}

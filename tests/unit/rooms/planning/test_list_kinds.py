@@ -76,7 +76,7 @@ def test_first_list_of_four_tests_takes_no_class_and_gets_advice(office, course)
     office.send(CLASSES)
     tests = dated(course, "Fr 14-16", (2, 4, 6, 8)) + dated("Law", "Fr 8-10", [9])
     notes, _ = notes_of(tests)
-    assert any(f"{course} 1 counts as a class" in note and "--list" in note for note in notes)
+    assert any(f"new booking of {course} 1" in note and "--list" in note for note in notes)
     assert office.send(tests, COMPLETE) == ["new", "new"]
     assert [office.times(each, 3) for each in ("Art", "Law", "Music")] == [["Mo 8"], ["Tu 10"], ["Th 10"]]
 
@@ -189,7 +189,9 @@ def test_repeating_an_unsure_list_releases_no_exam(office, unchanged):
     office.send(dated("Art", "Mo We 8-10") + dated("Law", "Tu 10-12") + dated("Music", "Th 8-10"))
     office.send(dated("Art", "Fr 14-16", [10]) + dated("Law", "Fr 16-18", [10]) + dated("Music", "Fr 12-14", [10]))
     office.advance(10)
-    office.send(unchanged + dated("Law", "We 10-12", [10]), COMPLETE)
+    rows = unchanged + dated("Law", "We 10-12", [10])
+    assert any("new booking of Law 1" in note and "--list" in note for note in notes_of(rows)[0])
+    office.send(rows, COMPLETE)
     assert [office.times(course, 10)[-1] for course in ("Art", "Law", "Music")] == ["Fr 14", "Fr 16", "Fr 12"]
 
 
