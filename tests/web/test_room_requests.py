@@ -436,6 +436,9 @@ def test_pages_are_accessible_and_fit_a_phone(site, check_look, room, language):
 def test_today_warns_that_the_requester_teaches_then(site, room):
     account = "busy@example.edu"
     site.run("request", "Optics", 1, 0, "--faculty", 1, "--when", "Thu 18-19", "--seats", 90, "--account", account)
-    ask(ProxyClient(site, account), room, "Tutorial", facultad="2", fecha="2026-08-27", desde="18:00", hasta="19:00")
+    requester = ProxyClient(site, account)
+    url = ask(requester, room, "Tutorial", facultad="2", fecha="2026-08-27", desde="18:00", hasta="19:00")
     page = ProxyClient(site, "marta@example.edu", "/hoy")
     assert "has both Tutorial and Optics on August 27" in page.find("#approvals li", account).text(".problem")
+    requester.goto(url)
+    requester.click("Withdraw")  # another test lists all pending requests of this faculty
