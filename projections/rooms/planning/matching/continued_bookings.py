@@ -219,6 +219,8 @@ def _shares_enough(rows: Sequence[ListRow], booking: TermBooking, meetings: List
     # A past meeting that only one side has was probably omitted.
     listed = shared | meetings.coming(*rows)
     imported = shared | meetings.coming(booking)
+    if booking.is_exam and not all(may_be_tests(row.origin.times) for row in rows):
+        listed = meetings.whole(*rows)  # a class that is over is no exam, even if one took place in its meeting
     if not shared & meetings.coming(booking) and listed != shared and imported != shared:
         return False
     if 2 * len(shared) >= len(listed | imported):
