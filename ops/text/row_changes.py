@@ -17,7 +17,7 @@ from ops.text.translations import Translations
 from projections.rooms.commands import ACCEPTED, DENIED, Result
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.planning.import_check import Rule, Violation
+from projections.rooms.planning.import_check import CheckRule, Violation
 from projections.rooms.planning.matching.row_changes import DETAILS, NEEDS, ROOMS, SECTIONS, TIMES, FieldChange
 from projections.rooms.planning.preview_results import PreviewRow
 from projections.rooms.planning.solver.plan_types import Unassigned
@@ -103,7 +103,7 @@ def _violation_in_words(violation: Violation, translate: Translations) -> str:
     box = translate("imports.list_wins")
     if violation.is_waived_by_replace:
         remedy = translate("imports.remedies.replace", box=box)
-    elif violation.rule in (Rule.LOST_MEETING, Rule.INVENTED_MEETING):
+    elif violation.rule in (CheckRule.LOST_MEETING, CheckRule.INVENTED_MEETING):
         remedy = translate("imports.remedies.overrule", box=box)
     else:
         remedy = translate("imports.remedies.reverse_edit", box=box)

@@ -18,12 +18,12 @@ from ops.lists.files.tables import DecodedFile, SourceRow
 from ops.lists.list_options import ANY_FACULTY
 from ops.lists.requests import RequestImport
 from ops.services.imports.list_reader import ReadOptions
-from ops.services.imports.row_matching import Agreement, RowMatch, TermRequests
+from ops.services.imports.row_matching import Agreement, BookedRow, TermRequests
 from projections.rooms.domain.name_matching import name_key
 from projections.rooms.domain.requirements import section_name
 from projections.rooms.planning.connected_groups import connected_groups
 
-_Matches: TypeAlias = dict[SourceRow, RowMatch]
+_Matches: TypeAlias = dict[SourceRow, BookedRow]
 
 
 class MatchedLines(NamedTuple):
@@ -40,7 +40,7 @@ class _Source(NamedTuple):
     list_name: str
 
 
-class _Reading(NamedTuple):
+class _MatchedReading(NamedTuple):
     source: _Source
     matches: _Matches
 
@@ -61,14 +61,14 @@ class ListReadings:
         self.first = self._read(self._faculty_id, by_room=bool(self._lists_with_kept_rooms))
 
     def match_lines(self) -> MatchedLines:
-        readings: list[_Reading] = []
+        readings: list[_MatchedReading] = []
         unchanged = defaultdict[int | None, set[SourceRow]](set)
         for source, lines in self._likely_sources():
             # A line that is unchanged for one faculty is still tried for the others, because it may be ambiguous.
             if readings and not lines - unchanged[source.faculty_id] - unchanged[None]:
                 continue
             for matches in self._match_variants(source):
-                readings.append(_Reading(source, matches))
+                readings.append(_MatchedReading(source, matches))
                 unchanged[source.faculty_id].update(line for line in matches if matches[line].is_unchanged)
         result = MatchedLines({}, set())
         for section_lines in _lines_by_section(readings):
@@ -148,7 +148,7 @@ class ListReadings:
         return matches
 
 
-def _lacks_kept_rooms(match: RowMatch) -> bool:
+def _lacks_kept_rooms(match: BookedRow) -> bool:
     """Return whether a row differs from a booking that may have been made before its list kept rooms."""
     if match.is_unchanged or match.booking is None:
         return False
@@ -156,7 +156,7 @@ def _lacks_kept_rooms(match: RowMatch) -> bool:
     return origin is None or not origin.has_kept_rooms
 
 
-def _is_unbooked_class(match: RowMatch) -> bool:
+def _is_unbooked_class(match: BookedRow) -> bool:
     """Return whether a row combines cross-listed sections that may still have their own bookings."""
     other_names = match.row.requirements.also
     return bool(other_names) and (match.booking is None or match.booking.requirements.also != other_names)
@@ -180,7 +180,7 @@ def _sections_of_lines(parsed_file: RequestImport) -> Iterator[tuple[SourceRow, 
         yield line, skipped.faculty_id, section_name(skipped.program, skipped.group)
 
 
-def _lines_by_section(readings: Sequence[_Reading]) -> Iterator[list[SourceRow]]:
+def _lines_by_section(readings: Sequence[_MatchedReading]) -> Iterator[list[SourceRow]]:
     """Group the lines that need the same reading, because they could otherwise claim the same booking."""
     sections = defaultdict[SourceRow, set[Hashable]](set)
     for reading in readings:
@@ -189,8 +189,8 @@ def _lines_by_section(readings: Sequence[_Reading]) -> Iterator[list[SourceRow]]
     return connected_groups(sections)
 
 
-def _add_best_matches(result: MatchedLines, lines: Sequence[SourceRow], readings: Sequence[_Reading]) -> None:
-    def matches_in(reading: _Reading) -> _Matches:
+def _add_best_matches(result: MatchedLines, lines: Sequence[SourceRow], readings: Sequence[_MatchedReading]) -> None:
+    def matches_in(reading: _MatchedReading) -> _Matches:
         return {line: reading.matches[line] for line in lines if line in reading.matches}
 
     scores = [_score(list(matches_in(reading).values())) for reading in readings]
@@ -208,7 +208,7 @@ def _add_best_matches(result: MatchedLines, lines: Sequence[SourceRow], readings
                 result.ambiguous.add(line)
 
 
-def _score(matches: Sequence[RowMatch]) -> tuple[int, ...]:
+def _score(matches: Sequence[BookedRow]) -> tuple[int, ...]:
     """Rate a reading of a section: by its times, by the number of requests that it accounts for, and by the rest.
 
     Lines with equal times agree with one booking if they are combined, so only that number shows that each has its own.

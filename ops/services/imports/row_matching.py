@@ -44,7 +44,7 @@ class Agreement(IntEnum):
     UNCHANGED = 3
 
 
-class RowMatch(NamedTuple):
+class BookedRow(NamedTuple):
     """A row and its request, if it has one.
 
     `borrowed_times` are the row's meetings if that request was made for other rows; see `find_borrowed_times`.
@@ -110,7 +110,7 @@ class TermRequests:
                 with_kept_rooms.add(origin.list_name)
         return [BookedList(*key, names, key[1] in with_kept_rooms) for key, names in sections.items()]
 
-    def match_rows(self, parsed_file: RequestImport, list_name: str = "") -> list[RowMatch]:
+    def match_rows(self, parsed_file: RequestImport, list_name: str = "") -> list[BookedRow]:
         """Return a match for each request of a file, in order."""
         state = self._state
         options = ImportOptions(replaces=None, since=self._since, list_name=list_name)
@@ -134,7 +134,7 @@ class TermRequests:
             matches.append(match)
         return matches
 
-    def section_of(self, match: RowMatch) -> PlacedSection | None:
+    def section_of(self, match: BookedRow) -> PlacedSection | None:
         """Return the meetings and rooms of a row, or None if its request is not confirmed or they were cancelled."""
         times = match.borrowed_times
         if match.booking is None or times == NEVER:
@@ -159,7 +159,7 @@ class TermRequests:
 
     def _match_row(
         self, row: ImportedRequest, comparison: RowComparison, list_name: str, taken: _Keys
-    ) -> RowMatch | None:
+    ) -> BookedRow | None:
         """Return the request that the import has paired with a row, or None if the row counts as new."""
         agreement = _agreement_of(comparison)
         paired = comparison.booking or _closest_former_booking(comparison, taken)
@@ -170,17 +170,17 @@ class TermRequests:
             if is_from_other_list or has_other_room:
                 agreement = min(agreement, Agreement.SAME_TIMES)
             times = find_borrowed_times(comparison, self._state.term, self._import_history)
-            return RowMatch(row, self._bookings[paired.request.key], agreement, times)
+            return BookedRow(row, self._bookings[paired.request.key], agreement, times)
         if not row.requirements.hours:
             booking = self._find_untimed_request(comparison.request)
-            return None if booking is None else RowMatch(row, booking, Agreement.UNCHANGED)
+            return None if booking is None else BookedRow(row, booking, Agreement.UNCHANGED)
         # The request that the import would send succeeds the row's denial, if it has one.
         origin = Origin.from_stored(comparison.request.requirements.origin)
         if origin is not None and origin.replaces:
-            return RowMatch(row, self._bookings_by_seq[origin.replaces[0]], agreement)
+            return BookedRow(row, self._bookings_by_seq[origin.replaces[0]], agreement)
         return None
 
-    def _match_new_row(self, row: ImportedRequest, comparison: RowComparison, taken: _Keys) -> RowMatch:
+    def _match_new_row(self, row: ImportedRequest, comparison: RowComparison, taken: _Keys) -> BookedRow:
         """Find a request that tells where a new row's meetings took place, or why they have no room."""
         requirements = row.requirements
         times = Times.of(requirements.times)
@@ -188,12 +188,12 @@ class TermRequests:
         for booking in comparison.hand_bookings:
             is_same_activity = is_short_event(booking.origin.times) == is_short_event(requirements)
             if is_same_activity and times.overlaps(Times.of(booking.outcome.hours)):
-                return RowMatch(row, self._bookings[booking.request.key], Agreement.OTHER_TIMES)
+                return BookedRow(row, self._bookings[booking.request.key], Agreement.OTHER_TIMES)
         for ended in self._requests_without_rooms.get(_times_key(row.names[0], requirements), ()):
             # The sections of a cross-listed class share its request, and may belong to different faculties.
             if ended.requirements.also or (ended.faculty_id == row.faculty_id and ended.key not in taken):
-                return RowMatch(row, ended)
-        return RowMatch(row)
+                return BookedRow(row, ended)
+        return BookedRow(row)
 
     def _find_untimed_request(self, row: ImportedRequest) -> Booking | None:
         """Return the latest request of a row without meeting times. Each further attempt has a derived id."""

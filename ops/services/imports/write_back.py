@@ -15,7 +15,7 @@ from ops.lists.tables.columns import format_columns_option
 from ops.lists.tables.result_columns import ROOM_SEPARATOR, FileCopy, with_result_columns
 from ops.services.imports.list_reader import ReadOptions
 from ops.services.imports.list_readings import ListReadings
-from ops.services.imports.row_matching import RowMatch, TermRequests
+from ops.services.imports.row_matching import BookedRow, TermRequests
 from ops.text.dates import dates_in_words, meetings_in_words
 from ops.text.formatting import printable_text
 from ops.text.meeting_times import hours_in_words
@@ -110,7 +110,7 @@ def _skipped_rows(
         yield row, ("", "; ".join(texts))
 
 
-def _row_rooms_and_note(match: RowMatch, requests: TermRequests, translate: Translations) -> tuple[str, str]:
+def _row_rooms_and_note(match: BookedRow, requests: TermRequests, translate: Translations) -> tuple[str, str]:
     """Return a row's rooms and note."""
     requirements = match.row.requirements
     with suppress(InvalidDates):  # such a row was never requested

@@ -42,7 +42,7 @@ _RequestKey: TypeAlias = tuple[int, str]
 _Meetings: TypeAlias = frozenset[Occurrence]
 
 
-class Rule(StrEnum):
+class CheckRule(StrEnum):
     """What an import must not do to a section that it lists."""
 
     LOST_MEETING = "lost_meeting"
@@ -62,7 +62,7 @@ class Rule(StrEnum):
 class Violation(NamedTuple):
     """A meeting for which an import would break a rule. `is_waived_by_replace` means that `--replace` allows that."""
 
-    rule: Rule
+    rule: CheckRule
     section: str
     meeting: Occurrence
     is_waived_by_replace: bool = False
@@ -148,7 +148,7 @@ class ImportCheck:
                 stopped[section] = StoppedSection(violation, [each.stored for each in before if each.stored.is_active])
         return stopped
 
-    def _read_earlier_bookings(self, outcomes: Outcomes) -> dict[SectionKey, list[_Booking]]:
+    def _read_earlier_bookings(self, outcomes: Outcomes) -> dict[SectionKey, list[_BookedMeetings]]:
         """Return the bookings of each changed section that has any, with its denials and releases by hand."""
         names = {name for _, name in self._indexes}
         changed_keys = {key for row in self._rows for key in row.changed_keys or ()}
@@ -158,7 +158,7 @@ class ImportCheck:
                 selected[key] = outcome
         bookings = self._read(list(selected.items()), self._history)
         by_key = {booking.key: booking for booking in bookings}
-        by_name = defaultdict[str, list[_Booking]](list)
+        by_name = defaultdict[str, list[_BookedMeetings]](list)
         for booking in bookings:
             for name in booking.stored.names:
                 by_name[name].append(booking)
@@ -189,7 +189,7 @@ class ImportCheck:
                 outcomes.append((key, outcome))
         return outcomes
 
-    def _read(self, outcomes: Outcomes, history: ImportHistory) -> list[_Booking]:
+    def _read(self, outcomes: Outcomes, history: ImportHistory) -> list[_BookedMeetings]:
         term, since = self._term, self._options.since
         assert term.calendar is not None
         first_day = date_scope(term.calendar, since).first or date.min
@@ -197,7 +197,7 @@ class ImportCheck:
         bookings = []
         for stored in term_bookings(self._state, term, outcomes, requests, history, since):
             cancelled = history.cancelled_dates.get(stored.outcome.seq, ())
-            booking = _Booking(stored, term.calendar, first_day, cancelled, chosen_rooms={})
+            booking = _BookedMeetings(stored, term.calendar, first_day, cancelled, chosen_rooms={})
             if stored.is_moved_by_hand and (sources := history.room_sources.get(stored.outcome.seq)):
                 booking.record_chosen_rooms(term, sources.by_hand)
             bookings.append(booking)
@@ -226,7 +226,7 @@ def _is_same_section(name: str, row: CheckedRow, old_names: Sequence[str]) -> bo
 
 
 @dataclass(eq=False)
-class _Booking:
+class _BookedMeetings:
     """A booking's meetings from `first_day` on. `chosen_rooms` has the rooms that they were given by hand."""
 
     stored: TermBooking
@@ -290,7 +290,7 @@ class _Booking:
         # A cross-listed class may still record a member's former faculty.
         return self.stored.belongs_to(name, faculty_id) or self.key[0] == faculty_id
 
-    def succeeds(self, old: _Booking) -> bool:
+    def succeeds(self, old: _BookedMeetings) -> bool:
         return self.key == old.key or old.stored.outcome.seq in self.origin.replaces
 
     def has_edited_enrollment(self, day: date) -> bool:
@@ -314,9 +314,9 @@ class _SectionCheck:
 
     name: str
     rows: Sequence[ImportedRequest]
-    before: Sequence[_Booking]
-    denials: Sequence[_Booking]
-    after: Sequence[_Booking]
+    before: Sequence[_BookedMeetings]
+    denials: Sequence[_BookedMeetings]
+    after: Sequence[_BookedMeetings]
     missing_keys: Collection[_RequestKey]
     options: ImportOptions
     term: Term
@@ -356,7 +356,7 @@ class _SectionCheck:
                 keepers = [new for new in self.after if new.is_lab == old.is_lab]
             for meeting in sorted(old.meetings - removed - _meetings_of(keepers)):
                 if meeting in self._listed:
-                    yield Violation(Rule.LOST_MEETING, self.name, meeting)
+                    yield Violation(CheckRule.LOST_MEETING, self.name, meeting)
 
     def _invented_meetings(self) -> Iterator[Violation]:
         for new in self.after:
@@ -376,9 +376,9 @@ class _SectionCheck:
                     is_within_class = week in booked_weeks and first <= meeting.day <= last
                     is_invented = is_within_class and not self._calendar.break_on(meeting.day)
                 if is_invented:
-                    yield Violation(Rule.INVENTED_MEETING, self.name, meeting)
+                    yield Violation(CheckRule.INVENTED_MEETING, self.name, meeting)
 
-    def _is_outside_kept_weeks(self, week: int, predecessors: Sequence[_Booking]) -> bool:
+    def _is_outside_kept_weeks(self, week: int, predecessors: Sequence[_BookedMeetings]) -> bool:
         """Return whether a week only seems to be listed, because the list omits its column of weeks."""
         if any(row.has_stated_field("dates") or row.requirements.weeks for row in self.rows):
             return False
@@ -390,7 +390,7 @@ class _SectionCheck:
                 return False
         return True
 
-    def _revived_meetings(self, own: Sequence[_Booking]) -> Iterator[Violation]:
+    def _revived_meetings(self, own: Sequence[_BookedMeetings]) -> Iterator[Violation]:
         """Count the meetings of each day, because a parallel group or a further row may meet beside a cancelled one."""
         requested_before = self._booked_before | _meetings_of(self.denials)
         for old in filter(self._is_addressed, own):
@@ -407,42 +407,44 @@ class _SectionCheck:
                 held = [meeting for meeting in held if meeting in self._listed]
                 listed_count = sum(count for meeting, count in self._listed.items() if meeting.day == cancelled.day)
                 if len(held) >= listed_count and not requested_before.issuperset(held):
-                    yield Violation(Rule.CANCELLATION, self.name, cancelled, is_waived_by_replace=not old.meetings)
+                    yield Violation(CheckRule.CANCELLATION, self.name, cancelled, is_waived_by_replace=not old.meetings)
 
-    def _is_addressed(self, old: _Booking) -> bool:
+    def _is_addressed(self, old: _BookedMeetings) -> bool:
         """Return False for a booking that the list neither changes nor repeats, as for a class and its exams' list."""
         is_untouched = any(new.stored.outcome == old.stored.outcome for new in self.after)
         return not is_untouched or all(meeting in self._listed for meeting in old.meetings)
 
-    def _lost_times(self, old: _Booking) -> Iterator[Violation]:
+    def _lost_times(self, old: _BookedMeetings) -> Iterator[Violation]:
         successors = [new for new in self.after if new.succeeds(old)]
         for meeting in sorted(old.meetings - old.imported_meetings - self._booked_after):
             is_overlapped = any(_overlap(meeting, other) for other in self._booked_after)
             if not is_overlapped and any(self._lists_week_of(meeting, new) for new in successors):
                 is_rescheduled = dated_span_of(meeting) in old.requirements.dates and not old.is_exam
-                yield Violation(Rule.EDITED_TIME, self.name, meeting, is_waived_by_replace=not is_rescheduled)
+                yield Violation(CheckRule.EDITED_TIME, self.name, meeting, is_waived_by_replace=not is_rescheduled)
 
-    def _lists_week_of(self, meeting: Occurrence, new: _Booking) -> bool:
+    def _lists_week_of(self, meeting: Occurrence, new: _BookedMeetings) -> bool:
         times = new.origin.times
         day = str(meeting.day)
         is_in_range = times.first <= day <= (times.last or day)
         return is_in_range and self._calendar.week_of(meeting.day) in _weeks_of(new.imported_meetings, self._calendar)
 
-    def _lost_enrollments(self, old: _Booking) -> Iterator[Violation]:
+    def _lost_enrollments(self, old: _BookedMeetings) -> Iterator[Violation]:
         for meeting in sorted(each for each in old.meetings if old.has_edited_enrollment(each.day)):
             enrollments = {new.requirements.seats_on(meeting.day) for new, _ in self._find_successors(old, meeting)}
             if enrollments and old.requirements.seats_on(meeting.day) not in enrollments:
-                yield Violation(Rule.EDITED_ENROLLMENT, self.name, meeting, is_waived_by_replace=True)
+                yield Violation(CheckRule.EDITED_ENROLLMENT, self.name, meeting, is_waived_by_replace=True)
 
-    def _lost_rooms(self, old: _Booking) -> Iterator[Violation]:
+    def _lost_rooms(self, old: _BookedMeetings) -> Iterator[Violation]:
         for meeting, rooms in () if self.options.move else sorted(old.chosen_rooms.items()):
             successors = self._find_successors(old, meeting)
             if not successors or any(rooms <= new.rooms_at(other, self.term) for new, other in successors):
                 continue
             if all(self._could_have_rooms(new, other, old, rooms) for new, other in successors):
-                yield Violation(Rule.EDITED_ROOM, self.name, meeting, is_waived_by_replace=True)
+                yield Violation(CheckRule.EDITED_ROOM, self.name, meeting, is_waived_by_replace=True)
 
-    def _could_have_rooms(self, new: _Booking, meeting: Occurrence, old: _Booking, rooms: Collection[str]) -> bool:
+    def _could_have_rooms(
+        self, new: _BookedMeetings, meeting: Occurrence, old: _BookedMeetings, rooms: Collection[str]
+    ) -> bool:
         if new.origin.room not in ("", old.origin.room) or new.is_lab != old.is_lab:
             return False
         catalog = self.term.catalog
@@ -455,7 +457,7 @@ class _SectionCheck:
         available &= free_before.free_during(new_times - _times_of(old.meetings, self._calendar), hours)
         return all(available >> catalog.ids.index(room) & 1 for room in rooms)
 
-    def _find_successors(self, old: _Booking, meeting: Occurrence) -> list[tuple[_Booking, Occurrence]]:
+    def _find_successors(self, old: _BookedMeetings, meeting: Occurrence) -> list[tuple[_BookedMeetings, Occurrence]]:
         """Return the meetings that continue one, with their bookings. New hours on the same day continue it too."""
         earlier_keys = {each.key for each in self.before}
         same_time, same_day = [], []
@@ -468,7 +470,7 @@ class _SectionCheck:
         return same_time or same_day
 
 
-def _is_same_activity(one: _Booking, other: _Booking) -> bool:
+def _is_same_activity(one: _BookedMeetings, other: _BookedMeetings) -> bool:
     """A section's lectures, labs and exams are separate, and so are the bookings of different lists."""
     return (one.is_exam, one.is_lab, one.origin.list_name) == (other.is_exam, other.is_lab, other.origin.list_name)
 
@@ -492,7 +494,7 @@ def _meetings_at(hours: Hours, calendar: TermCalendar, first_day: date) -> _Meet
     return frozenset(meeting for meeting in meetings if meeting.day >= first_day)
 
 
-def _meetings_of(bookings: Iterable[_Booking]) -> _Meetings:
+def _meetings_of(bookings: Iterable[_BookedMeetings]) -> _Meetings:
     return frozenset(chain.from_iterable(booking.meetings for booking in bookings))
 
 

@@ -25,7 +25,7 @@ from projections.rooms.planning.row_dates import is_short_event, remaining_meeti
 from projections.rooms.planning.term_bookings import TermBooking
 
 
-class Meeting(NamedTuple):
+class WeekMeeting(NamedTuple):
     """A meeting by its week and its slots in that week, which also serves a term without dates."""
 
     week: int
@@ -33,7 +33,7 @@ class Meeting(NamedTuple):
     end: int
 
 
-Meetings: TypeAlias = frozenset[Meeting]
+Meetings: TypeAlias = frozenset[WeekMeeting]
 
 
 class Evidence(IntEnum):
@@ -189,7 +189,7 @@ def have_same_values(one: Item, other: Item) -> bool:
     return _values(one) == _values(other)
 
 
-def weeks_of(meetings: Iterable[Meeting]) -> set[int]:
+def weeks_of(meetings: Iterable[WeekMeeting]) -> set[int]:
     return {meeting.week for meeting in meetings}
 
 
@@ -259,5 +259,5 @@ def _values(item: Item) -> Collection[Hashable]:
 def _split(times: Times) -> Meetings:
     meetings = []
     for start, end, weeks in times.spans:
-        meetings += [Meeting(index + 1, start, end) for index in range(weeks.bit_length()) if weeks >> index & 1]
+        meetings += [WeekMeeting(index + 1, start, end) for index in range(weeks.bit_length()) if weeks >> index & 1]
     return frozenset(meetings)
