@@ -19,8 +19,8 @@ from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.planning.booking_kinds import may_be_tests
 from projections.rooms.planning.matching.list_row import ListRow, room_kind
 from projections.rooms.planning.matching.pairing_pool import Item
+from projections.rooms.planning.matching.regrouping import is_same_room_kind
 from projections.rooms.planning.matching.row_identity import RowIds, course_code
-from projections.rooms.planning.matching.unstated_fields import states_field
 from projections.rooms.planning.row_dates import is_short_event, remaining_meetings
 from projections.rooms.planning.term_bookings import TermBooking
 
@@ -116,7 +116,7 @@ class SectionBookings:
         elif len(found) < len(named):  # a part that was over stayed with the section's former faculty
             left = [booking for key in self._other_keys(row) for booking in self._by_other_key.get(key, ())]
             found += [booking for booking in left if booking.names == row.names]
-        return [booking for booking in dict.fromkeys(found) if _has_same_room_kind(row, booking)]
+        return [booking for booking in dict.fromkeys(found) if is_same_room_kind(row, booking)]
 
     @cached_property
     def _ids(self) -> RowIds:
@@ -244,11 +244,6 @@ def _evidence_of_weeks(rows: Sequence[ListRow], booking: TermBooking, meetings: 
     if is_far_longer or not meetings.later_weeks(imported) <= weeks_of(listed):
         return Evidence.SOME_WEEK
     return Evidence.WEEKS if min(len(listed), len(imported)) > 1 else Evidence.LAST_WEEK
-
-
-def _has_same_room_kind(row: ListRow, booking: TermBooking) -> bool:
-    has_same_hours = row.origin.times.hours == booking.origin.times.hours
-    return has_same_hours or room_kind(row) == room_kind(booking) or not states_field(row, booking, "rooms")
 
 
 def _values(item: Item) -> Collection[Hashable]:

@@ -405,7 +405,7 @@ class ListComparison:
         return self._may_be_released(booking) and (not booking.outcome.fit.hours or self._kind.covers(booking))
 
     def _may_be_released(self, booking: TermBooking) -> bool:
-        """Like `_may_be_missing`, whether the list has classes or exams."""
+        """Like `_may_be_missing`, but regardless of the list's kind."""
         outcome = booking.outcome
         open_denials = self._context.history.open_denials
         releasable = self._context.releasable

@@ -162,7 +162,7 @@ class Regrouping:
             if row in self._partners or booking in self._partners or self._sections[row] != self._sections[booking]:
                 continue
             shares_meetings = _meetings(row).overlaps(_meetings(booking)) and self._may_change(row, booking)
-            if shares_meetings and is_same_activity(row, booking) and _is_same_kind(row, booking):
+            if shares_meetings and is_same_activity(row, booking) and is_same_room_kind(row, booking):
                 self._make_partners(row, booking)
 
     def _link_passing_meetings(self, pairs: Iterable[_Pair]) -> None:
@@ -180,7 +180,7 @@ class Regrouping:
                 continue  # an older release did not record whether it had replaced this request
             gained = self._meetings_without_partner(row)
             lost = self._meetings_without_partner(booking)
-            if gained.overlaps(lost) and _is_same_kind(row, booking) and self._may_change(row, booking):
+            if gained.overlaps(lost) and is_same_room_kind(row, booking) and self._may_change(row, booking):
                 self._link(row, booking)
 
     def _returns_to_class(self, row: ListRow, booking: TermBooking) -> bool:
@@ -336,7 +336,7 @@ def _have_same_room(pair: _Pair) -> bool:
     return pair[0].request.room == pair[1].origin.room != ""
 
 
-def _is_same_kind(row: ListRow, booking: TermBooking) -> bool:
+def is_same_room_kind(row: ListRow, booking: TermBooking) -> bool:
     """A section does not meet in a classroom and a lab at once, so at the same hours its kind of room has changed."""
     has_same_hours = row.origin.times.hours == booking.origin.times.hours
     return has_same_hours or room_kind(row) == room_kind(booking) or not states_field(row, booking, "rooms")
