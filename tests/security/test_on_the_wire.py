@@ -206,6 +206,12 @@ def test_replayed_message_within_a_connection_is_processed_once(
     wait_for(lambda: recorded_client.connections > connections, "the client to reconnect")
     assert recorded_client.ask(ack(first_request))["tipo"] in ("PROP", "RES"), "the reply to either request"
     assert _duplicates(http) == duplicates
+    # An open hold would expire during a later test, which counts the cluster's events.
+    with ExitStack() as stack:
+        client = RecordedClient(cluster, stack)
+        for request in (first_request, second_request):
+            client.ask(request)
+            assert client.ask(ack(request))["tipo"] == "RES"
 
 
 def _duplicates(http: str) -> float:
