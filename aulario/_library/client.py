@@ -191,13 +191,16 @@ class Client(Log):
         keep_rooms: bool = False,
         cross_listed: bool = False,
         spread: bool = False,
+        week_numbers: str | date | None = None,
     ) -> ImportResult:
         """Import a term's whole list, as rows or the path of a file. With `plan`, only preview the results."""
         arguments = dict(locals())
         defaults = {"faculty": None, "sheets": (), "keep_rooms": False, "cross_listed": False, "spread": False}
-        for name, default in defaults.items():
+        for name, default in (*defaults.items(), ("week_numbers", None)):
             if arguments[name] == default:  # older clusters refuse these arguments
                 del arguments[name]
+        if week_numbers is not None:
+            arguments["week_numbers"] = str(week_numbers)
         if isinstance(rows, str | os.PathLike):
             arguments["file"] = b64encode(_read_file(arguments.pop("rows"))).decode()
         if plan:

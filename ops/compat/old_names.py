@@ -82,7 +82,10 @@ RENAMED: Final[dict[str, dict[str, str]]] = {
         "SENTENCES": "ops.compat.list_reading:SENTENCES",
     },
     "ops.lists.files.tables": {"Source": "DecodedFile"},
-    "ops.lists.times.meeting_rows": {"RowHours": "RowTimesParser", "TermWeeks": "RowWeeksParser"},
+    "ops.lists.times.meeting_rows": {
+        "RowHours": "RowTimesParser",
+        "TermWeeks": "ops.lists.times.row_weeks:RowWeeksParser",
+    },
     "ops.lists.request_rows": {"Asked": "ParsedRequestRow", "RowReader": "RequestRowParser"},
     "ops.lists.requests": {"WishList": "RequestImport", "read_requests": "ops.compat.list_reading:read_requests"},
     "ops.lists.rooms": {"RoomList": "RoomImport"},

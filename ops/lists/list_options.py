@@ -8,6 +8,7 @@ from datetime import date
 from typing import Final, NamedTuple
 
 from ops.lists.answers.meanings import ValueMeaning
+from ops.lists.times.week_numbering import WeekNumbering
 from projections.rooms.directory.events import ImportAnswersSaved
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.meeting_times import Hours
@@ -77,6 +78,8 @@ class ListOptions:
     rooms_and_instructors: By line, for a table without such columns. They only tell parallel classes apart.
     dividing_rooms: By line, for such a table, the rooms of the rows whose sections are to be divided by room.
     duration: The minutes for which a meeting lasts if its row has a start, but neither an end nor a duration.
+    week_numbers: What the plain numbers in a column of weeks count. By default, the column decides.
+    is_own_export: Whether the file was recognized as an export of this term.
     saved_answers: The answers of earlier imports, or None if the log cannot keep any.
     keeps_titles: Whether the log's format level allows answers to be kept with their list's titles.
     keeps_tables: Whether it allows the whole table of columns to be kept.
@@ -105,6 +108,8 @@ class ListOptions:
     saved_answers: Sequence[ImportAnswersSaved] | None = None
     keeps_titles: bool = True
     keeps_tables: bool = False
+    week_numbers: WeekNumbering | None = None
+    is_own_export: bool = False
 
     meanings: Sequence[ValueMeaning] = ()
     kept_meanings: Sequence[ValueMeaning] = ()

@@ -94,7 +94,10 @@ def _is_timetable_grid(titles: Sequence[str], columns: Sequence[Sequence[str]]) 
     days = [title for title in headings if field_for_title(title, SECTIONS) in WEEKDAYS or are_mostly_dates([title])]
     times = [title for title in headings if are_mostly_times([title])]
     lists_times = not titles[0] or are_mostly_times(columns[0]) or are_weekday_cells(columns[0])
-    rooms = [title for title in headings if lists_times and any(map(str.isdigit, title))]
+    # The first row of a list without a header has codes too, which would pass for the names of rooms.
+    repeats_title = any(title and title in cells for title, cells in zip(titles, columns, strict=True))
+    is_data = repeats_title or (bool(titles[0]) and are_weekday_cells([titles[0], *columns[0]]))
+    rooms = [title for title in headings if lists_times and not is_data and any(map(str.isdigit, title))]
     return any(len(kind) >= _GRID_COLUMNS_MIN and 2 * len(kind) > len(headings) for kind in (days, times, rooms))
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from functools import cached_property, lru_cache
+from functools import lru_cache
 from itertools import chain
 from typing import Final
 
@@ -38,7 +38,7 @@ from ops.lists.tables.cells import words_in
 from ops.lists.tables.columns import BUILDING, LABELS, ROOM, SEATS, cache_by_cells, cell_at
 from ops.lists.tables.row_cleanup import with_cell
 from ops.lists.tables.table_detection import DetectedTable
-from ops.lists.times.meeting_rows import RowWeeksParser
+from ops.lists.times.row_weeks import RowWeeksParser
 from projections.rooms.domain.origin import MEANS_LAB, MEANS_TEXT, MEANS_WEEKS, short_digest
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.planning.import_ids import TransactionIds
@@ -58,6 +58,7 @@ class RequestBuilder:
         options: ListOptions,
         rooms: RoomFinder,
         row_parser: RequestRowParser,
+        weeks_parser: RowWeeksParser,
         *,
         has_dates: bool,
     ) -> None:
@@ -65,6 +66,7 @@ class RequestBuilder:
         self._room_finder = rooms
         self._options = options
         self._row_parser = row_parser
+        self._weeks_parser = weeks_parser
         notes = row_parser.notes
         self.ids = TransactionIds(options.term)
         self.enrollments = Enrollments(table, notes)
@@ -155,10 +157,6 @@ class RequestBuilder:
             meanings=(*sorted(kinds), short_digest(str(sorted(map(str, arguments))))),
             sources=tuple(sorted(source_key(faculty_id, name, is_short=is_short) for faculty_id, name in names)),
         )
-
-    @cached_property
-    def _weeks_parser(self) -> RowWeeksParser:
-        return RowWeeksParser(self._table, self._options.first_day, self._options.details.calendar)
 
     def named_rooms(self, rows: Sequence[Row]) -> tuple[str, ...]:
         """Return the term's rooms that the rows name in room columns."""

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 from ops.lists.answers.meanings import ValueMeaning
 from ops.lists.answers.summary import ColumnTable
+from ops.lists.courses.doubtful_rows import DoubtfulRows
 from ops.lists.courses.sections import SkippedRow
-from ops.lists.files.diagnostics import UNUSABLE_ANSWERS, Diagnostic
+from ops.lists.files.diagnostics import UNREAD_TIMES, UNUSABLE_ANSWERS, Diagnostic
 from ops.lists.files.tables import SourceRow
 from ops.lists.tables.columns import Column
 from projections.rooms.directory.events import ImportAnswersSaved
@@ -42,7 +43,7 @@ class RequestImport:
     `column_table` is how the preview shows the columns, and `meanings` are in force. `skipped_faculty_ids` have
     rows that a meaning skips. `answer_notes` say how kept answers are used, and `answers_to_save` changes them.
     `file_sha256` is the hash of the file's bytes, or empty for rows that came from no file.
-    `exported` and `roomless_sections` are as in `ListContext`.
+    `exported` and `roomless_sections` are as in `ListContext`. With `doubtful_weeks`, nothing may be released.
     """
 
     columns: Sequence[Column]
@@ -72,6 +73,7 @@ class RequestImport:
     file_sha256: str = field(default="", compare=False)
     exported: frozenset[tuple[int, str]] | None = None
     roomless_sections: frozenset[RoomlessSection] = frozenset()
+    doubtful_weeks: DoubtfulRows | None = None
 
     @property
     def row_errors(self) -> Sequence[Diagnostic]:
@@ -81,6 +83,11 @@ class RequestImport:
     def unusable_answers(self) -> Sequence[Diagnostic]:
         """Why the list cannot be read as earlier ones were. Only a person may send such a list."""
         return [note for note in (*self.answer_notes, *self.notes) if note.code in UNUSABLE_ANSWERS]
+
+    @property
+    def unread_times(self) -> Sequence[Diagnostic]:
+        """Why a list without meeting times may be a timetable. Only a person may then book the whole week."""
+        return [note for note in self.notes if note.code in UNREAD_TIMES]
 
     @property
     def has_hours(self) -> bool:
@@ -97,6 +104,25 @@ class RequestImport:
         return [
             group for group in self.combinable_listings if (group.request.transaction_id in self.clashes) == clashing
         ]
+
+    def without_doubtful_sections(self, changed: Iterable[ImportedRequest]) -> RequestImport:
+        """Leave out the sections of those new or changed requests whose weeks are doubtful."""
+        if self.doubtful_weeks is None:
+            return self
+        doubtful_rows, as_skipped = self.doubtful_weeks
+        sections = set[tuple[int, str]]()
+        for request in changed:
+            if not doubtful_rows.isdisjoint(self.source_rows.get(request.transaction_id, ())):
+                sections.update((request.faculty_id, name) for name in request.names)
+        requests = []
+        skipped_rows = list(self.skipped_rows)
+        for request in self.requests:
+            if any((request.faculty_id, name) in sections for name in request.names):
+                positions = [each for each in self.source_rows[request.transaction_id] if each in as_skipped]
+                skipped_rows += [as_skipped[each]._replace(former_keys=request.former_keys) for each in positions]
+            else:
+                requests.append(request)
+        return replace(self, requests=requests, skipped_rows=sorted(skipped_rows, key=lambda each: each.row.line))
 
     def without_named_rooms(self) -> RequestImport:
         """Return the import in which only the sections that were booked by room are divided by room."""

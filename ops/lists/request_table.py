@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -20,6 +19,7 @@ from ops.lists.answers.column_meanings import with_meanings
 from ops.lists.courses.extra_columns import detect_extra_columns, mark_named_extra_columns
 from ops.lists.courses.roomless_rows import suggest_status_columns
 from ops.lists.courses.sections import find_section_table
+from ops.lists.export_tables import replace_room_names_with_counts
 from ops.lists.faculty_lookup import FacultyResolver
 from ops.lists.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from ops.lists.files.tables import DecodedFile, Row
@@ -50,17 +50,16 @@ from ops.lists.tables.columns import (
     cells_at,
     column_cells,
 )
-from ops.lists.tables.row_cleanup import is_total_label, join_merged_rows, total_row_subject, with_cell
+from ops.lists.tables.row_cleanup import is_total_label, join_merged_rows, total_row_subject
 from ops.lists.tables.table_detection import DetectedTable, find_table
 from ops.lists.times.compact_starts import compact_start_warnings
 from ops.lists.times.meeting_rows import RowTimesParser
 from ops.lists.times.schedule_columns import find_ignored_times
+from ops.lists.times.unread_times import find_unread_times
 from ops.lists.times.weekday_columns import require_whole_week
 
 _SECTION_FIELDS: Final = (HOURS, FROM, UNTIL, DAYS, DATES, WEEKS, CRN, *WEEKDAYS)
 """The fields that only a list with meeting times has."""
-
-_TITLES: Final = ("transaction_id", "classrooms", "labs", "mobile")
 
 
 def find_request_table(source: DecodedFile, options: ListOptions) -> tuple[DetectedTable, bool]:
@@ -90,7 +89,22 @@ def find_request_table(source: DecodedFile, options: ListOptions) -> tuple[Detec
         lacks_ends = times_parser is not None and times_parser.lacks_ends
         table = detect_extra_columns(table, has_hours=has_hours, lacks_ends=lacks_ends)
         require_whole_week(table)
-    return suggest_status_columns(table if has_hours else without_totals(table)), has_hours
+    if has_hours:
+        return suggest_status_columns(table), True
+    table = suggest_status_columns(without_totals(table))
+    return _with_warnings_about_times(table, sections, options), False
+
+
+def _with_warnings_about_times(
+    table: DetectedTable, sections: DetectedTable | None, options: ListOptions
+) -> DetectedTable:
+    """Warn of the columns which suggest that the rows of a table without times do not need the whole week."""
+    notes = Diagnostics(table.notes)
+    warnings = list(find_unread_times(table, sections, options))
+    notes.extend(warnings)
+    if sections is not None and not warnings and (days := find_days_column_without_times(sections)) is not None:
+        notes.add("no_times", sections.title(days), rows=sections.rows_with(days, sections.distinct_cells(days)))
+    return replace(table, notes=notes.all())
 
 
 def _table_without_times(source: DecodedFile, sections: DetectedTable | None, options: ListOptions) -> DetectedTable:
@@ -114,10 +128,7 @@ def _table_without_times(source: DecodedFile, sections: DetectedTable | None, op
     for index in sections.column_indexes(HOURS, FROM, UNTIL):
         if (options.columns is not None or index in sections.chosen_indexes) and sections.distinct_cells(index):
             raise _no_times_error(sections)
-    notes = Diagnostics(table.notes)
-    if (days := find_days_column_without_times(sections)) is not None:
-        notes.add("no_times", sections.title(days), rows=sections.rows_with(days, sections.distinct_cells(days)))
-    return replace(table, notes=notes.all())
+    return table
 
 
 def _no_times_error(sections: DetectedTable) -> InvalidImportFile:
@@ -137,42 +148,6 @@ def _require_faculty_source(
         error.similar_sheets = table.similar_sheets
         raise error
     return table
-
-
-def replace_room_names_with_counts(table: DetectedTable) -> DetectedTable:
-    """Replace the room names of an allocation export by their number. Other tables are returned unchanged."""
-    indexes = {column.title: index for index, column in enumerate(table.columns)}
-    if not indexes.keys() >= set(_TITLES):
-        return table
-    notes = Diagnostics(table.notes)
-    rows = []
-    for row in table.rows:
-        cells = [cell_at(row, indexes[title]) for title in _TITLES[1:]]
-        if "ended" in indexes and cell_at(row, indexes["ended"]):
-            cells = ["", "", ""]
-        classrooms, labs, mobile_count = counts = list(map(_count_rooms, cells))
-        if any(count == 1 and " " in cell for count, cell in zip(counts, cells, strict=True)):
-            notes.add("one_room", rows=[row])
-        row = with_cell(row, indexes["classrooms"], str(classrooms))
-        row = with_cell(row, indexes["labs"], str(labs + mobile_count))
-        if "weeks" in indexes:
-            row = with_cell(row, indexes["weeks"], re.sub(r"(?<=\d) (?=\d)", ",", cell_at(row, indexes["weeks"])))
-        rows.append(row)
-    table = replace(table, rows=rows, notes=notes.all())
-    table = table.with_field(indexes["classrooms"], CLASSROOMS).with_field(indexes["labs"], LABS)
-    has_weeks = "weeks" in indexes and any(cell_at(row, indexes["weeks"]) for row in rows)
-    return table.with_field(indexes["weeks"], WEEKS) if has_weeks else table
-
-
-def _count_rooms(cell: str) -> int:
-    """Count the names in a cell, which are separated by semicolons if any has a space, and otherwise by spaces.
-
-    Without semicolons, words count as separate rooms if they are numbered alike: `A101 B7`, but not `Lab 1`.
-    """
-    if ";" in cell:
-        return cell.count(";") + 1
-    shapes = {re.sub(r"[^\W\d]+", "a", re.sub(r"\d+", "9", word)).rstrip("a") for word in cell.split()}
-    return len(cell.split()) if len(shapes) == 1 and "9" in min(shapes) else int(bool(cell))
 
 
 def drop_hidden_and_join_merged(table: DetectedTable) -> DetectedTable:

@@ -23,10 +23,13 @@ from ops.lists.courses.cross_listing import (
     is_clash,
     separate_parallel_groups,
 )
+from ops.lists.courses.doubtful_rows import find_doubtful_rows
+from ops.lists.courses.former_readings import former_tables, with_former_readings
 from ops.lists.courses.named_rooms import RoomFinder
 from ops.lists.courses.roomless_rows import DESCRIPTIVE_WORDS, rows_that_need_rooms
 from ops.lists.courses.section_reader import SectionReader
 from ops.lists.courses.sections import ImportedSection, SkippedRow
+from ops.lists.export_tables import is_export, without_dates_of_other_terms
 from ops.lists.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from ops.lists.files.tables import DecodedFile, Row, SourceRow, read_candidate_tables
 from ops.lists.list_options import ListOptions
@@ -57,7 +60,9 @@ from ops.lists.tables.result_columns import TITLES, split_result_columns, with_p
 from ops.lists.tables.table_detection import ALL_SHEETS, DetectedTable, find_table
 from ops.lists.times.date_columns import unused_date_warnings
 from ops.lists.times.meeting_rows import RowTimesParser
+from ops.lists.times.row_weeks import RowWeeksParser
 from ops.lists.times.schedule_columns import unused_times
+from ops.lists.times.week_numbering import TERM_WEEKS
 from projections.rooms.domain.requirements import section_name
 from projections.rooms.planning.changed_rows import listed_section_names
 from projections.rooms.planning.import_ids import TransactionIds as TransactionIds
@@ -100,7 +105,10 @@ def _read_source(
     source: DecodedFile, options: ListOptions, previous_rooms: Mapping[SourceRow, Sequence[str]]
 ) -> RequestImport:
     whole_table, has_hours = find_request_table(source, options)
-    table = without_skipped_rows(whole_table)
+    listed_table = without_skipped_rows(whole_table)
+    table = without_dates_of_other_terms(listed_table, options)
+    if options.week_numbers is None and is_export(table):
+        options = replace(options, week_numbers=TERM_WEEKS)
     imported_programs = options.details.timed_programs if has_hours else ()
     row_parser = RequestRowParser(table, options.faculties, options.faculty_id, imported_programs)
     row_parser.notes.extend(unused_date_warnings(table))
@@ -111,12 +119,18 @@ def _read_source(
     times_parser = RowTimesParser(table, options.first_day, options.duration, options.details.calendar)
     has_dates = has_hours and (times_parser.has_dates or bool(table.column_indexes(WEEKS)))
     room_finder = RoomFinder(options.details.catalog)
-    builder = RequestBuilder(table, options, room_finder, row_parser, has_dates=has_dates)
+    weeks_parser = RowWeeksParser(table, options, times_parser)
+    builder = RequestBuilder(table, options, room_finder, row_parser, weeks_parser, has_dates=has_dates)
     rows = rows_that_need_rooms(table, room_finder, row_parser.notes)
     if table.rows and not rows:
         raise InvalidImportFile(Diagnostic("all_roomless"))
     if has_hours:
-        sections, left_out = SectionReader(table, options, row_parser, times_parser, builder).read(rows)
+        sections, left_out = SectionReader(table, options, row_parser, times_parser, weeks_parser, builder).read(rows)
+        is_corrected = table.rows != listed_table.rows or any(
+            weeks_parser.read(row).is_corrected for section in sections for row in section.rows
+        )
+        if tables := former_tables(listed_table, options, has_corrected_rows=is_corrected):
+            sections = with_former_readings(sections, tables, options, builder)
         if any(previous_rooms.values()):
             row_parser.notes.add("previous_rooms", TITLES[0])
     else:
@@ -139,6 +153,7 @@ def _read_source(
         unknown_faculties=row_parser.unknown_faculties,
         meanings=list(table.meanings.all()) if table.meanings else (),
         skipped_faculty_ids=frozenset(row_parser.faculty_id(row) for row in whole_table.rows if row.meaning.skipped_by),
+        doubtful_weeks=find_doubtful_rows(table, sections, weeks_parser.column) if has_hours else None,
         roomless_sections=_find_roomless_sections(table, sections, left_out, row_parser),
     )
     errors = [*result.problems, *result.row_errors]
@@ -211,6 +226,8 @@ def _build_requests(
     for section in sections:
         transaction_id = section.transaction_id or builder.next_id(section.rows, section.parsed_row)
         request = builder.build(section.rows, section.parsed_row, transaction_id)
+        if section.former_times:
+            request = request._replace(former_times=section.former_times)
         positions = sorted(chain.from_iterable(map(table.source_rows, section.rows)))
         source_rows[request.transaction_id] = positions
         if keys := {key for position in positions for key in former_keys.get(position, ())}:

@@ -17,6 +17,7 @@ from ops.cluster.outage_advice import unreachable_cluster_advice
 from ops.config.cluster_options import ClusterOptions
 from ops.config.directory import find_enclosing_cluster
 from ops.errors import REFUSED, UNREACHABLE, ChildTerminated, OperationError, PrimaryUnreachable, classify_error
+from ops.lists.times.week_numbering import WeekNumbering, parse_week_numbering
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 
@@ -104,6 +105,21 @@ duration_option = click.option(
     type=click.IntRange(1, 24 * 60),
     metavar="MINUTES",
     help="The length of the meetings for which a file gives a start but no end.",
+)
+
+
+def _parse_week_numbers(_context: click.Context, _option: click.Parameter, text: str | None) -> WeekNumbering | None:
+    try:
+        return None if text is None else parse_week_numbering(text)
+    except ValueError as error:
+        raise click.BadParameter(str(error)) from None
+
+
+week_numbers_option = click.option(
+    "--week-numbers",
+    callback=_parse_week_numbers,
+    metavar="term|calendar|DATE",
+    help="What a file's plain numbers of weeks count: weeks of the term, calendar weeks, or weeks from that of DATE.",
 )
 
 

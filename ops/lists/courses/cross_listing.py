@@ -253,7 +253,9 @@ def build_combined_request(
     if not all(member.has_stated_field(ACCOUNTS) for member in members):  # an unreadable cell removes no account
         stated -= {ACCOUNTS}
     first = members[0]
-    transaction_id = ids.id_of(ParsedRequestRow(first.faculty_id, first.program, first.classrooms, first.labs, fit))
+    hours, weeks = first.former_times[0] if first.former_times else (fit.hours, fit.weeks)  # ids must not change
+    id_fit = fit._replace(hours=hours, weeks=weeks)
+    transaction_id = ids.id_of(ParsedRequestRow(first.faculty_id, first.program, first.classrooms, first.labs, id_fit))
     preferences = dict.fromkeys(label for requirements in all_requirements for label in requirements.wishes)
     ids_by_name = {member.names[0]: member.stored_row_id for member in reversed(members)}
     return first._replace(

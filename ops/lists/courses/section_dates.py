@@ -30,6 +30,13 @@ class RowSchedule(NamedTuple):
     def is_single_date(self) -> bool:
         return self.first is not None and self.first == self.last
 
+    def meetings(self, calendar: TermCalendar) -> Times:
+        """Return the row's meetings in a term. It skips breaks, unless all its meetings lie in them."""
+        times = Times.of(restrict_to_weeks(self.hours, self.weeks))
+        if not _names_other_weekday(self, calendar):
+            times &= calendar.days(self.first, self.last)
+        return times_within_term(calendar, times, class_days_only=True) or times_within_term(calendar, times)
+
 
 def with_exact_dates(
     requirements: Requirements, rows: Sequence[RowSchedule], calendar: TermCalendar | None
@@ -38,8 +45,9 @@ def with_exact_dates(
     is_series = not all(row.is_single_date for row in rows)
     requirements = requirements._replace(skips_breaks=is_series and has_several_meetings(requirements))
     if calendar is None:
-        return requirements, True
-    requested_times = union(_requested_times(row, calendar) for row in rows)
+        weekly_times = union(Times.of(restrict_to_weeks(row.hours, row.weeks)) for row in rows)
+        return requirements, weekly_times == Times.of(restrict_to_weeks(requirements.hours, requirements.weeks))
+    requested_times = union(row.meetings(calendar) for row in rows)
     on_class_days = times_within_term(calendar, requested_times, class_days_only=True)
     skips_breaks = is_series and bool(on_class_days)
     rounded = Times.of(restrict_to_weeks(requirements.hours, requirements.weeks))
@@ -54,7 +62,7 @@ def with_exact_dates(
     if skips_breaks and requested_times != on_class_days:
         # A series would drop the rows that lie in breaks. If the dates are too many to list, no break is skipped.
         requirements = requirements._replace(skips_breaks=False)
-    elif rounded == requested_times or not has_all_dates or any(_names_other_weekday(row, calendar) for row in rows):
+    elif rounded == requested_times or any(_names_other_weekday(row, calendar) for row in rows):
         return requirements, True
     spans = [span for meeting in spans_of(requirements.hours) for span in (Times((meeting,)) & requested_times).spans]
     dates = listed_dates(calendar, spans, False)
@@ -76,14 +84,6 @@ def _with_first_and_last_day(
     if requirements.weeks or times - calendar.days(None, last):
         requirements = requirements._replace(last=str(last))
     return requirements
-
-
-def _requested_times(row: RowSchedule, calendar: TermCalendar) -> Times:
-    """Return a row's meetings. It skips breaks, unless all its meetings lie in them."""
-    times = Times.of(restrict_to_weeks(row.hours, row.weeks))
-    if not _names_other_weekday(row, calendar):
-        times &= calendar.days(row.first, row.last)
-    return times_within_term(calendar, times, class_days_only=True) or times_within_term(calendar, times)
 
 
 def _names_other_weekday(row: RowSchedule, calendar: TermCalendar) -> bool:

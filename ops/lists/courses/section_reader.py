@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import cache, partial
@@ -12,7 +12,7 @@ from typing import Final
 from ops.lists.courses.booked_parts import divide_by_room, divide_like_bookings
 from ops.lists.courses.legacy_ids import rows_of_older_releases, table_of_older_releases, with_older_release_ids
 from ops.lists.courses.overlapping_rows import merge_overlaps, separate_parallel_classes
-from ops.lists.courses.section_dates import RowSchedule, with_exact_dates
+from ops.lists.courses.section_dates import with_exact_dates
 from ops.lists.courses.sections import ImportedSection, SkippedRow, merge_rows, read_sections
 from ops.lists.files.diagnostics import Diagnostic, InvalidImportFile
 from ops.lists.files.tables import Row
@@ -20,17 +20,16 @@ from ops.lists.list_options import ListOptions
 from ops.lists.request_builder import RequestBuilder
 from ops.lists.request_rows import (
     WEEKDAYS,
-    WEEKS,
     RequestRowParser,
 )
 from ops.lists.tables.columns import (
     DAYS,
-    cache_by_cells,
     truncate_for_message,
 )
 from ops.lists.tables.table_detection import DetectedTable
 from ops.lists.times.date_cells import RowDates
-from ops.lists.times.meeting_rows import RowTimesParser, RowWeeksParser
+from ops.lists.times.meeting_rows import RowTimesParser
+from ops.lists.times.row_weeks import RowWeeksParser
 from ops.lists.times.schedule_columns import unused_days, unused_times
 from projections.rooms.domain.requested_dates import week_numbering_calendar
 from projections.rooms.domain.requirements import Requirements
@@ -47,17 +46,15 @@ class SectionReader:
         options: ListOptions,
         row_parser: RequestRowParser,
         times_parser: RowTimesParser,
+        weeks_parser: RowWeeksParser,
         builder: RequestBuilder,
     ) -> None:
         self._table = table
         self._options = options
         self._row_parser = row_parser
         self._times_parser = times_parser
-        self._weeks_parser = RowWeeksParser(table, options.first_day, options.details.calendar)
+        self._weeks_parser = weeks_parser
         self._builder = builder
-        self._parse_schedule = partial(_parse_row_schedule, times_parser=times_parser, weeks_parser=self._weeks_parser)
-        schedule_columns = [*times_parser.indexes, *table.column_indexes(WEEKS)]
-        self._cached_schedule = cache_by_cells(schedule_columns, self._parse_schedule)
 
     def read(self, rows: Sequence[Row]) -> tuple[Sequence[ImportedSection], Sequence[SkippedRow]]:
         """Return the sections that some of the table's rows make, and the excluded rows."""
@@ -79,7 +76,8 @@ class SectionReader:
             sections, merged_rows = merge_overlaps(table, sections, times_parser, notes)
         if legacy_rows := rows_of_older_releases(table, rows, merged_rows, times_parser, self._row_parser):
             sections = self._with_legacy_ids(sections, legacy_rows)
-        sections = separate_parallel_classes(sections, self._builder, self._schedule_of, times_parser, notes)
+        sections = separate_parallel_classes(sections, self._builder, self._weeks_parser.schedule, times_parser, notes)
+        self._add_notes_on_weeks(sections)
         return self._with_dates_and_instructors(sections), left_out
 
     def _divide(self, rows: list[ImportedSection], options: ListOptions) -> list[ImportedSection]:
@@ -115,7 +113,7 @@ class SectionReader:
         dated_sections = []
         for section in sections:
             requirements = section.requirements
-            schedules = tuple(map(self._schedule_of, section.rows))
+            schedules = tuple(map(self._weeks_parser.schedule, section.rows))
             has_term_start = term_start and any(map(self._times_parser.dates, section.rows))
             times = weekly_times(requirements.hours, requirements.weeks, term_start if has_term_start else "")
             times, is_exact = exact_dates(times, schedules)
@@ -134,9 +132,23 @@ class SectionReader:
             dated_sections.append(section)
         return dated_sections
 
-    def _schedule_of(self, row: Row) -> RowSchedule:
-        # A meaning such as `Part:A=weeks:1-7` comes from a column that is not in the cache's key.
-        return self._parse_schedule(row) if row.meaning.week_limits else self._cached_schedule(row)
+    def _add_notes_on_weeks(self, sections: Sequence[ImportedSection]) -> None:
+        notes = self._row_parser.notes
+        if self._weeks_parser.column.doubt is not None:
+            notes.extend([self._weeks_parser.column.doubt])
+        outside = defaultdict[str, list[tuple[Row, str]]](list)
+        for section in sections:
+            for row in section.rows:
+                reading = self._weeks_parser.read(row)
+                if reading.ignores_last_day:
+                    notes.add("one_day_range", rows=[row])
+                if reading.begins_early:
+                    outside["begins_before_term"].append((row, section.key[1]))
+                if reading.ends_late:
+                    outside["ends_after_term"].append((row, section.key[1]))
+        for code, rows in outside.items():
+            first_row, name = min(rows, key=lambda entry: entry[0].line)
+            notes.add(code, str(len(rows)), truncate_for_message(name), rows=[first_row])
 
 
 def _has_section_in_several_rooms(sections: Sequence[ImportedSection], builder: RequestBuilder) -> bool:
@@ -148,11 +160,6 @@ def _has_section_in_several_rooms(sections: Sequence[ImportedSection], builder: 
         if len(rooms) > 1:
             return True
     return False
-
-
-def _parse_row_schedule(row: Row, times_parser: RowTimesParser, weeks_parser: RowWeeksParser) -> RowSchedule:
-    hours = times_parser.hours(row)
-    return RowSchedule(hours, weeks_parser.weeks(row), *weeks_parser.days(row, hours))
 
 
 def _refuse_missing_column(table: DetectedTable, left_out: Sequence[SkippedRow]) -> None:

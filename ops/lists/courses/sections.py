@@ -38,9 +38,11 @@ from ops.lists.tables.columns import (
 from ops.lists.tables.table_detection import DetectedTable, find_table
 from ops.lists.times.compact_starts import expand_compact_starts
 from ops.lists.times.date_columns import detect_date_columns
-from ops.lists.times.meeting_rows import RowTimesParser, RowWeeksParser
+from ops.lists.times.meeting_rows import RowTimesParser
+from ops.lists.times.row_weeks import RowWeeksParser
 from ops.lists.times.schedule_columns import resolve_ambiguous_columns, without_unusable_dates
 from ops.lists.times.time_parser import TimeParseError
+from ops.lists.times.week_column import detect_calendar_weeks
 from projections.rooms.domain.meeting_times import (
     Hours,
     Weeks,
@@ -65,6 +67,7 @@ class ImportedSection(NamedTuple):
     transaction_id: The id that earlier releases derived from its rows, or "" if they read them in the same way.
     kept_values: The values of its booking that the list does not state, if the section has bookings with others.
     is_parallel: Whether it was separated from an earlier class of its section that meets at the same time.
+    former_times: As in `ImportedRequest`.
     """
 
     rows: tuple[Row, ...]
@@ -75,6 +78,7 @@ class ImportedSection(NamedTuple):
     transaction_id: str = ""
     kept_values: tuple[object, ...] = ()
     is_parallel: bool = False
+    former_times: tuple[tuple[Hours, Weeks], ...] = ()
 
     @property
     def first_row(self) -> Row:
@@ -83,6 +87,10 @@ class ImportedSection(NamedTuple):
     @property
     def requirements(self) -> Requirements:
         return self.parsed_row.requirements or ANY
+
+    @property
+    def weekly_times(self) -> tuple[Hours, Weeks]:
+        return self.requirements.hours, self.requirements.weeks
 
     @property
     def key(self) -> tuple[int, str]:
@@ -125,7 +133,7 @@ def find_section_table(source: DecodedFile, options: ListOptions) -> DetectedTab
 def detect_time_columns(table: DetectedTable, options: ListOptions) -> DetectedTable:
     """Return the table with the columns of its days, times and dates."""
     if options.columns is None:
-        table = resolve_ambiguous_columns(table)
+        table = detect_calendar_weeks(resolve_ambiguous_columns(table), options)
     table = detect_date_columns(mark_named_extra_columns(table), options.details.time_zone)
     table = expand_compact_starts(table, options)
     return without_unusable_dates(table) if options.columns is None and options.first_day is None else table
@@ -310,7 +318,7 @@ def _parse_schedule(
         problems.extend(cell_errors)
         return (), 0
     try:
-        return times_parser.hours(row), weeks.weeks(row)
+        return times_parser.hours(row), weeks.schedule(row).weeks
     except TimeParseError as incomplete:
         problems.add(incomplete.diagnostic.code, *incomplete.diagnostic.values, rows=[row])
         return (), 0

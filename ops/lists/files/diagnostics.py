@@ -32,7 +32,32 @@ TERMINAL_TEMPLATES: Final[Mapping[str, str]] = {
     "titles": "skipped: this row looks like a header, not a {a}",
     "names": "{a} names are taken from column {b}, not from {c}",
     "dates": "column {a} is ignored unless the first day of the term is given (--from)",
-    "widened_dates": "the section's rows have different dates, so it is booked for all their weeks; use --apart",
+    "widened_dates": (
+        "the section's rows have different weeks or dates, so it is booked for all their weeks; use --apart"
+    ),
+    "weeks_contradict_dates": (
+        "the weeks {a} and the dates {b} have no meeting in common: correct either, or pass --week-numbers if the "
+        "weeks are not those of the term"
+    ),
+    "doubtful_weeks": (
+        "column {a} has weeks ({b}) that may not be those of the term, so its new and changed rows are left out, and "
+        "nothing is released: pass --week-numbers with term, calendar, or a date in week 1"
+    ),
+    "unclear_week_numbers": "the weeks may not be those of the term: pass --week-numbers",
+    "weeks_need_first_day": "the weeks {a} need the dates of the term, or its first day (--from)",
+    "unused_calendar_weeks": (
+        "column {a} has calendar weeks, but is not used, because the earlier list did not use it: "
+        'pass --column "{a}=weeks"'
+    ),
+    "unread_days": (
+        "column {a} has weekdays ({b}), but no meeting times were read, so each row would take its rooms for the whole "
+        'week: choose the columns of days and times with --column, or pass --column "{a}=-" to book the whole week'
+    ),
+    "unread_dates": (
+        "column {a} has dates in the term ({b}), but no meeting times were read, so each row would take its rooms for "
+        'the whole week: choose the columns of dates and times with --column, or pass --column "{a}=-" to book the '
+        "whole week"
+    ),
     "type": "type {a}: {b}",
     "left_out": "type {a}: left out",
     "labels": "a room has at most {a} labels of up to {b} characters: dropped {c}",
@@ -59,7 +84,8 @@ WARNINGS: Final = frozenset((
     "unread_enrollment", "unused_dates", "weekly_row", "many_dates", "offset_ignored", "unused_times",
     "parallel_rows", "room_differs", "extra_cells", "far_cells", "other_sheet_row", "unused_days",
     "nameless_meeting", "bad_account", "many_accounts", "accounts_need_upgrade", "week_counts", "unused_labs",
-    "outside_domain", "unused_column", "kept_skip", "su_is_sunday", "compact_start",
+    "outside_domain", "unused_column", "kept_skip", "su_is_sunday", "compact_start", "doubtful_weeks",
+    "unused_calendar_weeks", "one_day_range", "unread_days", "unread_dates",
 ))  # fmt: skip
 """The notes that are shown above a preview, because they often mean that the file was not read as intended."""
 
@@ -73,6 +99,9 @@ UNUSABLE_ANSWERS: Final = frozenset(
     ("missing_skip_column", "missing_key_column", "other_columns", "lost_times", "merged_sections")
 )
 """The notes that stop an unattended import."""
+
+UNREAD_TIMES: Final = frozenset(("unread_days", "unread_dates"))
+"""The notes that stop an unattended import from booking new rows for the whole week."""
 
 
 class Diagnostic(NamedTuple):

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from datetime import date, timedelta
+from functools import cached_property
 from typing import Final
 
 from ops.lists.files.tables import Row
@@ -15,6 +17,9 @@ from ops.lists.tables.table_detection import DetectedTable
 from ops.lists.times.date_parser import DateParser, is_open_range, split_date_and_time, split_date_range
 from ops.lists.times.weekdays import TimeParseError
 from projections.rooms.domain.term_calendar import TermCalendar
+
+_MONTHS: Final = 12
+_DAY_AND_MONTH: Final = re.compile(r"(\d\d?)[-/.](\d\d?)(?:[-/.]\d{0,4})?")
 
 _HALF_A_TERM: Final = timedelta(weeks=13)
 """The distance from the first day to the middle of a term whose last day is unknown."""
@@ -30,6 +35,7 @@ class RowDates:
         self, table: DetectedTable, first_day: date | None = None, calendar: TermCalendar | None = None
     ) -> None:
         self._table = table
+        self._calendar = calendar
         self._date_columns = sorted((*table.column_indexes(DATES), *table.extra_column_indexes(DATES)))
         self._time_columns = [
             index
@@ -48,7 +54,7 @@ class RowDates:
         for index in self._time_columns:
             cells += filter(_has_date_and_time, table.distinct_cells(index))
         if calendar is not None:
-            self._parser = DateParser(cells, calendar.first + (calendar.last - calendar.first) / 2)
+            self._parser = DateParser(cells, calendar.middle)
         else:
             self._parser = DateParser(cells, first_day and first_day + _HALF_A_TERM)
 
@@ -92,6 +98,10 @@ class RowDates:
 
     def _parse(self, row: Row) -> Mapping[date, str]:
         """Return a row's dates, each with its cell, or raise `TimeParseError`."""
+        if row.cell_types and self._has_swapped_cells:
+            for day in self._converted_dates(row):
+                if day.day != day.month:
+                    raise TimeParseError("swapped_date", str(day), str(_swap_day_and_month(day)))
         for index in self._date_columns:
             days = split_date_range(cell := cell_at(row, index))
             if days[1:] and self._parser.read(days[1]) < self._parser.read(days[0]):
@@ -101,6 +111,45 @@ class RowDates:
         if len(cells) == 1 and is_open_range(cells[0]):
             raise TimeParseError("open_range", cells[0])
         return dates
+
+    @cached_property
+    def _has_swapped_cells(self) -> bool:
+        """Whether a spreadsheet that expected day and month in the other order has converted some of the dates.
+
+        It converts only those whose day could be a month, and leaves the others as text.
+        """
+        converted = [day for row in self._table.rows for day in self._converted_dates(row)]
+        if not converted or any(day.day > _MONTHS for day in converted):
+            return False
+        texts = set[str]()
+        for row in self._table.rows:
+            texts.update(cell_at(row, index) for index in self.indexes if row.cell_types.get(index) != "date")
+        matches = [match for match in map(_DAY_AND_MONTH.fullmatch, map(_without_time, texts)) if match]
+        if not matches or any(max(int(match[1]), int(match[2])) <= _MONTHS for match in matches):
+            return False
+        term = self._calendar
+        if term is None:
+            return True
+        # Someone may have typed one date as text, beside cells that are right.
+        return sum(_swap_day_and_month(day) in term for day in converted) >= sum(day in term for day in converted)
+
+    def _converted_dates(self, row: Row) -> list[date]:
+        """Return the dates in those of a row's cells that a spreadsheet stores as dates."""
+        days = []
+        for index in self.indexes:
+            if row.cell_types.get(index) == "date":
+                with suppress(ValueError):  # a meaning may have replaced the text
+                    days.append(date.fromisoformat(cell_at(row, index)[:10]))
+        return days
+
+
+def _swap_day_and_month(day: date) -> date:
+    return day.replace(month=day.day, day=day.month)
+
+
+def _without_time(cell: str) -> str:
+    day, _ = split_date_and_time(cell)
+    return day
 
 
 def _has_date_and_time(cell: str) -> bool:

@@ -56,6 +56,10 @@ def are_mostly_datetimes(cells: Collection[str]) -> bool:
     return 2 * len(times) > len(cells) and not all(map(_MIDNIGHT.match, times))
 
 
+def is_timestamp(cell: str) -> bool:
+    return _ODD_TIME.match(split_date_and_time(cell)[1]) is not None
+
+
 def _has_start_and_end(cell: str) -> bool:
     """Return whether a cell has a start and an end. In `09:00-05:00` or `09:00:00-11:00`, the second is an offset."""
     if match := _WITH_OFFSET.fullmatch(cell):
@@ -89,8 +93,9 @@ def unused_date_warnings(table: DetectedTable) -> Iterator[Diagnostic]:
         *table.column_indexes(DATES, WEEKS, DAYS, HOURS, FROM, UNTIL, *WEEKDAYS),
         *table.extra_column_indexes(DATES, IGNORED),
     }
+    reported_titles = {note.values[0] for note in table.notes if note.code == "unread_dates"}
     for index, column in enumerate(table.columns):
-        if index in used_indexes:
+        if index in used_indexes or table.title(index) in reported_titles:
             continue
         cells = table.distinct_cells(index)
         is_unused = column.field == IGNORED and index not in table.extra_fields
@@ -98,7 +103,7 @@ def unused_date_warnings(table: DetectedTable) -> Iterator[Diagnostic]:
             dates = {cell for cell in cells if any(map(str.isdigit, cell))}
         else:
             dates = cells_with_dates(cells, needs_year=not is_unused)
-        timestamps = [cell for cell in dates if _ODD_TIME.match(split_date_and_time(cell)[1])]
+        timestamps = list(filter(is_timestamp, dates))
         if 2 * len(timestamps) < len(dates):
             notes = Diagnostics()
             notes.add(

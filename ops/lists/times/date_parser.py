@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from datetime import date, timedelta
@@ -42,6 +43,9 @@ _NAMED_WITHOUT_YEAR: Final = re.compile(r"(?:\D*[^\d-])?\d\d?\D*")
 
 _DAY_OR_YEAR: Final = re.compile(r"\D+ \d\d? ?- ?\d\d")
 """`Oct 12-26`, which is more likely a range of days than October 12, 2026."""
+
+_MONTH_FIRST: Final = re.compile(r"\D+(\d\d?)(?:st|nd|rd|th)?\W+(\d\d?)\D*")
+_DAYS_MAX: Final = 31
 
 _RANGE_SEPARATOR: Final = re.compile(r"\.\.+|[-\u2010-\u2015\u2212]|\b(?:to|through|until|al?|hasta|bis|au)\b", re.I)
 _OPEN_RANGE: Final = re.compile(
@@ -132,6 +136,7 @@ class DateParser:
         self._is_month_first = any(int(match[2]) > 12 for match in numeric_dates)
         month_words = [_find_month_word(text) for text in texts if not _NUMERIC.fullmatch(text)]
         self._months_by_word = _possible_months({word for word in month_words if word})
+        self._short_years = _find_short_years(texts)
         self._cache: dict[str, date] = {}
 
     def read(self, cell: str) -> date:
@@ -189,6 +194,8 @@ class DateParser:
         months = self._months_by_word.get(_find_month_word(text))
         if is_serial_date(cell):
             raise TimeParseError("serial", cell)
+        if match is not None and self._may_list_days(match):
+            raise TimeParseError("several_dates", cell)
         if match is None or not months or _DAY_OR_YEAR.fullmatch(text):
             raise TimeParseError("no_date", cell)
         if len(months) > 1:
@@ -196,11 +203,47 @@ class DateParser:
         day, year = (match[4], match[2]) if len(match[2]) == 4 else (match[2], match[4])
         return int(year), min(months) + 1, int(day)
 
+    def _may_list_days(self, match: re.Match[str]) -> bool:
+        """Return whether both numbers of a named date may be days, as in `12 Oct, 26 Oct` or `Oct 12, 26`."""
+        if len(match[2]) == 4 or len(match[4]) == 4 or _DAY_OR_YEAR.fullmatch(match[0]):
+            return False
+        before, between, after = match[1], match[3], match.string[match.end(4) :]
+        if not _words(between):
+            return _has_month(before) and int(match[4]) not in self._short_years
+        word = _find_month_word(match[0])
+        # `mar` before a date may also be a Tuesday, but no month follows a comma in one date.
+        is_second_month = _has_month(before) and (not _has_weekday(before) or between.startswith((",", ";")))
+        return is_second_month or word in split_words(after) or (_has_month(after) and not _has_weekday(after))
+
+
+def _find_short_years(texts: Collection[str]) -> set[int]:
+    """Return the last numbers of texts such as `Oct 12, 26` that the table shows to be years."""
+    counts = Counter[int]()
+    years = set()
+    for match in filter(None, map(_MONTH_FIRST.fullmatch, texts)):
+        day, number = int(match[1]), int(match[2])
+        counts[number] += 1
+        if number <= day or number > _DAYS_MAX:  # a list of days ascends
+            years.add(number)
+    return years | {number for number, count in counts.items() if count > 2 and 2 * count > len(texts)}
+
+
+def _has_month(text: str) -> bool:
+    return any(language.months.find(word) for word in _words(text) for language in load_all_languages())
+
+
+def _has_weekday(text: str) -> bool:
+    return any(language.days.find(word) for word in _words(text) for language in load_all_languages())
+
+
+def _words(text: str) -> list[str]:
+    return [word for word in split_words(text) if word not in _FILLERS]
+
 
 def _find_month_word(text: str) -> str:
     """Return the word between a date's two numbers or, if there is none, the word before them."""
     match = _NAMED.fullmatch(text)
-    words = [word for word in split_words(f"{match[1]} {match[3]}") if word not in _FILLERS] if match else []
+    words = _words(f"{match[1]} {match[3]}") if match else []
     return words[-1] if words else ""
 
 

@@ -1,7 +1,7 @@
-"""Read the meeting times and weeks of a row.
+"""Read the meeting times of a row.
 
-Times may be in one column, in several, or in one column per weekday. Weeks come from a column of weeks, or from dates
-if the first day of the term is known. A row that has a date needs no weekday.
+Times may be in one column, in several, or in one column per weekday. A row that has a date needs no weekday.
+`row_weeks` decides in which weeks the row meets.
 """
 
 from __future__ import annotations
@@ -9,12 +9,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import date
-from functools import cache, cached_property, reduce
+from functools import cache, cached_property
 from itertools import chain, zip_longest
-from operator import or_
 from typing import Final
 
-from ops.lists.courses.roomless_rows import means_no_time
+from ops.lists.courses.roomless_rows import is_undecided, means_no_time
 from ops.lists.files.diagnostics import Diagnostic
 from ops.lists.files.tables import Row
 from ops.lists.request_rows import (
@@ -42,30 +41,27 @@ from ops.lists.times.durations import is_assumed_to_be_hours, parse_duration_min
 from ops.lists.times.time_parser import (
     EARLIEST,
     LONGEST,
+    MIDNIGHT,
+    WORD,
     MeetingTimeParser,
     are_mostly_start_times,
+    is_midnight_range,
     mentions_time,
     parse_start_without_end,
     starts_with_time,
     words_after_times,
 )
-from ops.lists.times.week_parser import parse_weeks
-from ops.lists.times.weekdays import SUNDAY, TimeParseError
-from projections.rooms.domain.limits import WEEK_TEXTS_MAX, WEEKS_MAX
+from ops.lists.times.weekdays import TimeParseError
 from projections.rooms.domain.meeting_times import (
     SLOT_MINUTES,
     SLOTS_A_DAY,
     Hours,
-    Weeks,
     format_time_of_day,
     meetings,
-    week_mask,
-    week_ranges,
     weekdays_by_time,
 )
 from projections.rooms.domain.term_calendar import TermCalendar
 
-_DAYS_A_WEEK: Final = 7
 _MARK_CHARS_MAX: Final = 3
 
 _Position = tuple[str | None, int]
@@ -101,6 +97,7 @@ class RowTimesParser:
         self._dates = RowDates(table, first_day, calendar)
         self._needs_first_day = first_day is None and self._dates.lists_single_meetings()
         self.lacks_ends = False
+        self._has_placeholders = False
 
         self.indexes = [
             *self._day_columns,
@@ -119,7 +116,8 @@ class RowTimesParser:
         texts = dict.fromkeys(map(self._cached_meeting_text, table.rows))
         self._time_parser = MeetingTimeParser(texts, self._column_titles)
         self._parse_times = cache(self._time_parser.read)
-        self.has_hours = any(map(mentions_time, texts))
+        # A list whose rows all have placeholders must not request rooms for the whole week.
+        self.has_hours = any(map(mentions_time, texts)) or self._has_placeholders
         self.has_built_in_days = self._time_parser.has_built_in_days
 
     @property
@@ -152,6 +150,10 @@ class RowTimesParser:
     def dates(self, row: Row) -> Sequence[date]:
         """Return a row's distinct dates, or raise `TimeParseError`. Dates are ignored without the term's first day."""
         return list(self._dates.dates(row)) if self.has_dates else ()
+
+    def names_weekdays(self, row: Row) -> bool:
+        """Return False if a row's times have no weekday, or only that of its date."""
+        return not starts_with_time(self._cached_meeting_text(row))
 
     def import_notes(self) -> Iterator[Diagnostic]:
         """Yield notes on dates that are not used, and on valid meetings that may not be what their rows mean."""
@@ -223,6 +225,8 @@ class RowTimesParser:
             for cell in filter(is_serial_date, (cell_at(row, index) for index in chain(*self._time_columns))):
                 raise TimeParseError("serial", cell)
             times = self._time_range_texts(row, self._day_names_by_column)
+            for time in filter(is_midnight_range, times):
+                raise TimeParseError("midnight_range", time)
             if any(parse_start_without_end(time) is not None for time in times):
                 self._duration_minutes(row)  # reports an invalid duration
                 raise TimeParseError("no_end")
@@ -244,7 +248,9 @@ class RowTimesParser:
     def _hours_on_named_days(self, row: Row) -> Hours:
         """Return the meeting times of a row that names its days, perhaps twice: as in `Martes` and `Ma 19-20`."""
         days = [cell for cell in cells_at(row, self._day_columns) if not is_placeholder(cell)]
-        days += [day for index, day in self._day_names_by_column.items() if not means_no(cell_at(row, index))]
+        for index, day in self._day_names_by_column.items():
+            if not means_no(cell := cell_at(row, index)) and not is_midnight_range(cell):
+                days.append(day)
         times = ", ".join(
             filter(None, self._time_range_texts(row, dict.fromkeys(self._day_names_by_column, "")))
         ).strip()
@@ -259,7 +265,8 @@ class RowTimesParser:
     def _check_weekday_cells(self, row: Row) -> None:
         """Raise `TimeParseError` if the times in a weekday's column name another day."""
         for index, day in self._day_names_by_column.items():
-            if self._has_time(cell := cell_at(row, index)) and any(map(str.isalpha, cell)):
+            cell = cell_at(row, index)
+            if self._has_time(cell) and any(map(str.isalpha, cell)) and not is_midnight_range(cell):
                 days = tuple(self._time_parser.days_in(day))
                 if weekdays_of(self._parse_times(self._add_end_time(cell, row), days)) != set(days):
                     raise TimeParseError("other_days", self._weekday_titles[index], cell)
@@ -308,22 +315,43 @@ class RowTimesParser:
         if marked_days:
             days.append(" ".join(marked_days))
         pairs = zip_longest(days, self._time_range_texts(row, weekdays), fillvalue="")
-        texts = [" ".join(pair).strip() for pair in pairs]
+        # Beside a row's other meetings, `TBA` without times is no day.
+        texts = [f"{day} {times}".strip() for day, times in pairs if times or not is_undecided(day)]
         return ", ".join(filter(None, texts))
 
     def _time_range_texts(self, row: Row, weekdays: Mapping[int, str]) -> Sequence[str]:
         """Return the text of each of a row's time ranges."""
         times = []
-        for indexes in self._time_columns:
+        for position, indexes in enumerate(self._time_columns):
             cells = [_cell_text_without_date(row, index) for index in indexes]
-            if len(cells) > 1 and cells[1]:
+            if self._is_placeholder(row, position, cells):
+                self._has_placeholders = True
+                times.append("")
+            elif len(cells) > 1 and cells[1]:
                 times.append(f"{cells[0]}-{cells[1]}" if cells[0] or mentions_time(cells[1]) else cells[1])
             else:
                 times.append(self._add_end_time(cells[0], row))
         for index, day in weekdays.items():
-            if self._has_time(cell := cell_at(row, index)) and not means_no(cell):
+            cell = cell_at(row, index)
+            if is_midnight_range(cell):  # the section does not meet on that day
+                self._has_placeholders = True
+            elif self._has_time(cell) and not means_no(cell):
                 times.append(f"{day} {self._add_end_time(cell, row)}")
         return times
+
+    def _is_placeholder(self, row: Row, position: int, cells: Sequence[str]) -> bool:
+        """Return whether one of a row's time ranges only fills its cells, as `00:00` does for a thesis."""
+        if not is_midnight_range("-".join(cells)):
+            is_start_alone = len(cells) == 1 and self._duration_columns and is_midnight_range(f"{cells[0]}-0")
+            if not (is_start_alone and means_no(cell_at(row, self._duration_columns[0]))):
+                return False
+        # If each range has its own column of days, the row's other meetings do not count.
+        has_own_days = len(self._day_columns) == len(self._time_columns)
+        day_columns = self._day_columns[position : position + 1] if has_own_days else self._day_columns
+        words = " ".join(WORD.findall(MIDNIGHT.sub(" ", " ".join(cells))))
+        has_days = not all(map(means_no_time, (words, *cells_at(row, day_columns))))
+        has_marks = not all(means_no(cell_at(row, index)) for index in self._day_names_by_column)
+        return not (has_days or has_marks or self._dates.is_single_day(row))
 
     def _has_time(self, weekday_cell: str) -> bool:
         """Return whether a weekday's cell has a time. Beside a column of times, `1` is a mark."""
@@ -388,67 +416,3 @@ def _weekday_names(columns: Mapping[int, Column]) -> Mapping[int, str]:
 
 def _weekday_in_title(column: Column) -> str:
     return next(word for word in words_in(column.title) if field_for_title(word, SECTIONS) == column.field)
-
-
-class RowWeeksParser:
-    """Parse the term weeks of a table's rows.
-
-    Date columns are used only if the term's `first_day` is given. The week that contains it is week 1. Weeks begin
-    on Monday, or on Sunday if the term does. With the term's `calendar`, dates that span all weeks with classes mean
-    ordinary weekly meetings, which leave their room free during breaks.
-    """
-
-    def __init__(self, table: DetectedTable, first_day: date | None, calendar: TermCalendar | None = None) -> None:
-        self._columns = table.column_indexes(WEEKS)
-        self._calendar = calendar
-        self._class_weeks = reduce(or_, calendar.class_days) if calendar else 0
-        self._dates = RowDates(table, first_day, calendar) if first_day else None
-        self.listed_weeks = cache_by_cells([*self._columns, *(self._dates.indexes if self._dates else ())], self._weeks)
-        self._week_one_ordinal = first_day.toordinal() - first_day.weekday() % SUNDAY if first_day else 0
-
-    def weeks(self, row: Row) -> Weeks:
-        """Return a row's weeks as a bit set (0 means every week), or raise `TimeParseError`."""
-        weeks = self.listed_weeks(row)
-        for limit in row.meaning.week_limits:
-            weeks = (weeks or limit) & limit
-            if not weeks:
-                raise TimeParseError("no_common_week")
-            if len(week_ranges(weeks)) > WEEK_TEXTS_MAX:
-                raise TimeParseError("many_weeks", str(WEEK_TEXTS_MAX))
-        return weeks
-
-    def _weeks(self, row: Row) -> Weeks:
-        weeks: Weeks = 0
-        for index in self._columns:
-            if not is_placeholder(cell := cell_at(row, index)):
-                weeks |= parse_weeks(cell)
-        if dates := self._dates.dates(row) if self._dates else {}:
-            first = min(dates)
-            last = max(dates)
-            if self._calendar and (last < self._calendar.first or first > self._calendar.last):
-                raise TimeParseError("not_in_term", dates[first])
-            weeks |= week_mask(range(self._week_number(first, dates[first]), self._week_number(last, dates[last]) + 1))
-            if first != last and self._class_weeks and not self._class_weeks & ~weeks:
-                return 0
-        if len(week_ranges(weeks)) > WEEK_TEXTS_MAX:
-            raise TimeParseError("many_weeks", str(WEEK_TEXTS_MAX))
-        return weeks
-
-    def days(self, row: Row, hours: Hours) -> tuple[date, date] | tuple[None, None]:
-        """Return the first and last day of a valid row, or None twice if its dates do not limit its meetings."""
-        dates = self._dates.dates(row) if self._dates else {}
-        if self._dates is None or not dates:
-            return None, None
-        first = min(dates)
-        last = max(dates)
-        spanned_weeks = week_mask(range(self._week_number(first, ""), self._week_number(last, "") + 1))
-        # A lone date beside several weekdays names their week.
-        names_week = len(self._dates.cells(row)) == 1 and hours[0] // SLOTS_A_DAY != hours[-2] // SLOTS_A_DAY
-        return (None, None) if names_week or self.weeks(row) & ~spanned_weeks else (first, last)
-
-    def _week_number(self, day: date, cell: str) -> int:
-        """Return the number of the term week that contains a date, or raise `TimeParseError`."""
-        number = 1 + (day.toordinal() - self._week_one_ordinal) // _DAYS_A_WEEK
-        if not 1 <= number <= WEEKS_MAX:
-            raise TimeParseError("not_in_term", cell)
-        return number

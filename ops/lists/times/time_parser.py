@@ -55,6 +55,9 @@ _TIMES: Final = re.compile(rf"{_TIME}(?:\W+{_TIME})?", re.IGNORECASE)
 _START: Final = re.compile(r"(?:\D*[^\d-])?(\d\d?)(?:[:.h]([0-5]\d)(?::\d\d)?h?|h|(?=[ap]m))([ap]m)?")
 """A start without an end, with any days before it. A plain number is more likely a period or a year."""
 
+MIDNIGHT: Final = re.compile(r"(?:12(?::?00){0,2} ?a\.? ?m\.?|0{1,4}(?:[:.h]00){0,2}(?: ?(?:a\.? ?m\.?|h))?)", re.I)
+_MIDNIGHT_RANGE: Final = re.compile(rf"\D*{MIDNIGHT.pattern} ?(?:[-\u2010-\u2015]|to|a) ?{MIDNIGHT.pattern}", re.I)
+
 _PLAIN_RANGE: Final = re.compile(r"(\d{1,2}) ?(?:-|a|to) ?(\d{1,2})")
 
 _NOON: Final = 12 * 60
@@ -104,7 +107,7 @@ class MeetingTimeParser:
             doubtful = {word.lower() for cell in cells for word in _TWO_LETTERS.findall(cell)}
             self._weekday_parser = WeekdayParser(days, languages_of_titles(titles), doubtful)
         self.has_built_in_days = self._weekday_parser.has_built_in_days
-        ranges = [meeting for text in texts for meeting in _RANGE.finditer(text)]
+        ranges = [meeting for text in texts for meeting in _RANGE.finditer(text) if not is_midnight_range(meeting[0])]
         lacks_pm = any(_may_lack_pm(meeting, EARLIEST) for meeting in ranges)
         has_24_hours = any(int(meeting[hour]) > 12 for meeting in ranges for hour in (1, 4))
         self._earliest_start = _EARLY if lacks_pm and not has_24_hours else EARLIEST
@@ -241,6 +244,11 @@ def words_after_times(cell: str) -> Sequence[str]:
     *ranges, rest = _RANGE.split(_normalize(cell))
     count = len(WORD.findall(rest)) if ranges else 0
     return WORD.findall(cell)[-count:] if count else ()
+
+
+def is_midnight_range(text: str) -> bool:
+    """Return whether a text's only times are a start and an end that are both midnight or zero."""
+    return _MIDNIGHT_RANGE.fullmatch(text) is not None
 
 
 def mentions_time(text: str) -> bool:

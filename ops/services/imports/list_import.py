@@ -12,6 +12,7 @@ from typing import ClassVar, Final, NamedTuple
 from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.client.sender import Sender
+from ops.errors import OperationError
 from ops.lists.requests import RequestImport
 from ops.services.bookings.new_requests import default_start_date
 from ops.services.imports.bulk_submit import BulkSubmission
@@ -93,13 +94,35 @@ class ListImport:
     def plan(self, earlier: ListPreview | None = None) -> ListPreview:
         """Plan and dry-run the rows. They keep the rooms of an `earlier` preview where possible.
 
-        Raises OperationError if there is no log.
+        New and changed rows with doubtful weeks leave `parsed_file`. Raises OperationError if there is no log.
         """
         since = default_start_date(whole_term=self.whole_term)
         self.options = self.options._replace(since=since, by_faculty=operator_of(self.actor) is None)
         self._releasable_ids = None
+        if self.parsed_file.doubtful_weeks is not None:
+            self._leave_out_doubtful_rows()
         self.preview = self._compute_preview(self.options, earlier)
         return self.preview
+
+    def _leave_out_doubtful_rows(self) -> None:
+        self.options = self.options._replace(releases_missing=False)
+        self._releasable_ids = frozenset()
+        requests = self.parsed_file.requests
+        try:
+            trial = self._compute_preview(self.options._replace(in_order=True, move=False, again=False), None)
+        except OperationError:  # without a log, every row may be new
+            self.parsed_file = self.parsed_file.without_doubtful_sections(requests)
+            raise
+        changed = [request for request, row in zip(requests, trial.rows, strict=False) if not row.is_unchanged]
+        self.parsed_file = self.parsed_file.without_doubtful_sections(changed)
+        new_indexes = {request.transaction_id: index for index, request in enumerate(self.parsed_file.requests)}
+
+        def moved(indexes: frozenset[int]) -> frozenset[int]:
+            ids = (request.transaction_id for index, request in enumerate(requests) if index in indexes)
+            return frozenset(new_indexes[each] for each in ids if each in new_indexes)
+
+        options = self.options
+        self.options = options._replace(overruled=moved(options.overruled), over_capacity=moved(options.over_capacity))
 
     def replan(self, options: ImportOptions, earlier: ListPreview) -> ListPreview | None:
         """Return a new preview of an import that is being sent, or None to stop sending."""
@@ -125,6 +148,13 @@ class ListImport:
         if len({(result.code, result.reason) for result in results}) == 1 and results[0].code in _TERM_REFUSALS:
             return results[0]
         return None
+
+    @property
+    def whole_week_error(self) -> str | None:
+        """Why an unattended import may send nothing: it would book new rows for the whole week on a guess."""
+        warnings = self.parsed_file.unread_times
+        has_new_rows = self.preview is None or bool(self.preview.rows_to_send)
+        return f"{warnings[0]}; nothing was sent" if warnings and has_new_rows else None
 
     def find_overwritten_corrections(self) -> list[str]:
         """Return the sections that the import would change or release, and that were corrected since its preview."""

@@ -15,6 +15,7 @@ from ops.lists.list_options import ListOptions
 from ops.lists.request_rows import SECTIONS
 from ops.lists.requests import RequestImport, TermDetails, read_list
 from ops.lists.tables.table_detection import select_tables
+from ops.lists.times.week_numbering import WeekNumbering
 from ops.services.imports.log_access import ImportLog
 from ops.services.imports.own_export import OwnExport, find_own_export, read_export_rows
 from ops.services.imports.term_for_import import term_details
@@ -31,6 +32,7 @@ class ReadOptions(NamedTuple):
     first_day: date | None = None
     apart: bool = False
     duration: int | None = None
+    week_numbers: WeekNumbering | None = None
 
 
 class ListReader(NamedTuple):
@@ -78,6 +80,7 @@ class ListReader(NamedTuple):
     ) -> RequestImport:
         """Read a file. Raises InvalidImportFile."""
         source = read_candidate_tables(data) if isinstance(data, bytes) else data
+        export = self._find_own_export(source, options, answers or Answers())
         list_options = ListOptions(
             self.term,
             faculties,
@@ -87,10 +90,10 @@ class ListReader(NamedTuple):
             keeps_tables=self.keeps_tables,
             cross_listing=cross_listing,
             by_room=by_room,
+            is_own_export=export is not None,
             **options._asdict(),
         )
         read = partial(read_list, source, list_options, answers)
-        export = self._find_own_export(source, options, answers or Answers())
         return read() if export is None else replace(export.to_import(read), file_sha256=source.sha256)
 
     def _find_own_export(self, source: DecodedFile, options: ReadOptions, answers: Answers) -> OwnExport | None:

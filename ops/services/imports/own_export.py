@@ -16,6 +16,7 @@ from typing import Final, NamedTuple
 
 from ops.config.time_zone import today
 from ops.lists.courses.sections import SkippedRow
+from ops.lists.export_tables import ALLOCATION_TITLES, TIMETABLE_TITLES
 from ops.lists.files.diagnostics import Diagnostic
 from ops.lists.files.tables import Row, SourceRow, Table
 from ops.lists.files.workbook import HEADER_ROWS_MAX
@@ -33,8 +34,6 @@ from projections.rooms.queries.allocations import Allocation, AllocationHistory
 from projections.rooms.queries.request_schedules import schedule_of_booking
 from projections.rooms.queries.timetable import weekly_timetable
 
-_ALLOCATION_TITLES: Final = frozenset(("transaction_id", "classrooms", "labs", "mobile"))
-_TIMETABLE_TITLES: Final = frozenset(("Shown as", "Se muestra como"))
 _COMPARED_FIELDS: Final = ("faculty", "program", "group", "classrooms", "labs", "mobile", "hours", "weeks", "state")
 _IGNORED_FIELDS: Final = frozenset((
     "term", "faculty_id", "program_id", "transaction_id", "confirmed", "epoch", "seq", "hash", "ended_by", "reason",
@@ -116,7 +115,7 @@ def read_export_rows(table: Table) -> Iterator[ExportRow]:
     """Yield the rows of a table that has the header of `aulario allocations` or of a downloaded timetable."""
     for index, header in enumerate(table.rows[:HEADER_ROWS_MAX]):
         language, fields = _timetable_fields(header.cells)
-        if language or _ALLOCATION_TITLES.issubset(header.cells):
+        if language or set(header.cells).issuperset(ALLOCATION_TITLES):
             for row in table.rows[index + 1 :]:
                 cells = {fields.get(title, title): cell_at(row, column) for column, title in enumerate(header.cells)}
                 yield ExportRow(SourceRow(table.sheet, row.line), row, cells, language)
@@ -126,7 +125,7 @@ def read_export_rows(table: Table) -> Iterator[ExportRow]:
 def _timetable_fields(titles: Sequence[str]) -> tuple[str, Mapping[str, str]]:
     """Return the language of a timetable's header and the field of each title. Both are empty for other rows."""
     # Loading translations would slow down every import, so only a likely header is translated.
-    for language in LANGUAGES if _TIMETABLE_TITLES.intersection(titles) else ():
+    for language in LANGUAGES if TIMETABLE_TITLES.intersection(titles) else ():
         translate = get_translations(language)
         fields = dict(zip(map(translate, HEADS), COLUMNS, strict=True))
         fields[translate("placements.display_name")] = "display_name"

@@ -17,6 +17,7 @@ from ops.lists.faculty_lookup import FacultyResolver
 from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.files.tables import read_candidate_tables
 from ops.lists.requests import RequestImport
+from ops.lists.times.week_numbering import WeekNumbering, parse_week_numbering
 from ops.services.bookings.submit import FOR_WHOLE_WEEK
 from ops.services.client_calls.arguments import invalid_argument, require_faculty
 from ops.services.errors import Forbidden
@@ -55,6 +56,7 @@ class SectionsToImport(NamedTuple):
     cross_listed: bool = False
     charset: str = ""
     spread: bool = False
+    week_numbers: str | None = None
 
 
 def check_sections(
@@ -64,6 +66,7 @@ def check_sections(
     for option in ("faculty", "sheets", "keep_rooms", "cross_listed"):
         if sections.file is None and getattr(sections, option):
             raise invalid_argument(option, "applies only to a file; omit it, or send a file instead of rows")
+    _parse_week_numbers(sections)
     if sections.faculty is not None:
         require_faculty(config, sections.faculty)
     if not requestable_faculties(config, actor):
@@ -100,7 +103,12 @@ def import_sections(
     else:
         read_bookings = partial(log.query_in_child, partial(read_booked_sections, term=sections.term))
         parsed_list = parse_section_list(
-            sections.rows, sections.term, config.faculty_names(), reader.details, read_bookings
+            sections.rows,
+            sections.term,
+            config.faculty_names(),
+            reader.details,
+            read_bookings,
+            _parse_week_numbers(sections),
         )
     # A file has the command's defaults. Rows also retry denials, and override changes that were made by hand.
     options = ImportOptions(
@@ -119,6 +127,11 @@ def import_sections(
         log, config, get_actor(), term, parsed_file, options, sections.whole_term, check_permission=check_permission
     )
     preview = job.plan()
+    if is_file:
+        parsed_list = parsed_list._replace(parsed_file=job.parsed_file)
+        _require_usable_file(job.parsed_file)
+    if job.whole_week_error:
+        raise invalid_argument("file", job.whole_week_error)
     receipts = {}
     job.actor = get_actor()
     submission = None
@@ -163,7 +176,7 @@ def _with_room_notes(
 def _read_file(reader: ListReader, config: ClusterConfig, actor: Actor, sections: SectionsToImport) -> RequestImport:
     """Read a file with the kept answers. Raises Forbidden, or InvalidInput where `aulario import --yes` stops."""
     try:
-        options = ReadOptions(sections.faculty, sheets=sections.sheets)
+        options = ReadOptions(sections.faculty, sheets=sections.sheets, week_numbers=_parse_week_numbers(sections))
         source = read_candidate_tables(sections.file or b"", charset=sections.charset)
         parsed_file = reader.read(source, config.faculty_names(), options, by_room=sections.keep_rooms)
         parsed_file = with_list_choices(parsed_file, cross_listed=sections.cross_listed, keep_rooms=sections.keep_rooms)
@@ -175,10 +188,21 @@ def _read_file(reader: ListReader, config: ClusterConfig, actor: Actor, sections
         faculty_ids.update((request.faculty_id, *dict(request.members)))
     for faculty_id in sorted(faculty_ids):
         actor.require_role(principals.program(faculty_id))
+    _require_usable_file(parsed_file)
+    return parsed_file
+
+
+def _require_usable_file(parsed_file: RequestImport) -> None:
     if error := find_file_error(parsed_file, is_unattended=True):
         causes = () if parsed_file.unusable_answers else (*parsed_file.problems, *parsed_file.row_errors)
         raise invalid_argument("file", f"{error} ({causes[0]})" if causes else error)
-    return parsed_file
+
+
+def _parse_week_numbers(sections: SectionsToImport) -> WeekNumbering | None:
+    try:
+        return None if sections.week_numbers is None else parse_week_numbering(sections.week_numbers)
+    except ValueError as error:
+        raise invalid_argument("week_numbers", str(error)) from None
 
 
 @dataclass(kw_only=True)

@@ -28,6 +28,7 @@ from ops.lists.request_rows import CROSS_LISTING, DATES, INSTRUCTOR
 from ops.lists.requests import RequestImport, TermDetails, read_list
 from ops.lists.tables.cells import is_placeholder
 from ops.lists.times.time_parser import mentions_time
+from ops.lists.times.week_numbering import TERM_WEEKS, WeekNumbering
 from ops.services.bookings.times import parse_dated_spans
 from ops.services.imports.room_division import BookedSections, RoomsByLine, RowPlace, find_room_division, should_divide
 from ops.services.json_types import INTEGER_MAX, Input
@@ -45,6 +46,7 @@ CELL_CHARS_MAX: Final = 1_000
 _FIELDS: Final = ("faculty", "program", "group", "seats", "hours", "weeks", "needs", "wishes", "classrooms", "labs")
 _OPTIONAL_FIELDS: Final = ("weeks", "needs", "classrooms", "labs")
 _SKIPPED: Final = ("no_hours", "no_program", "no_rooms")
+_ROW_NOTES: Final = ("merged_overlap", "begins_before_term", "ends_after_term")
 _INVALID_HOURS: Final = "0"
 
 _Cell = Annotated[str, Meta(max_length=CELL_CHARS_MAX)]
@@ -125,20 +127,22 @@ def parse_section_list(
     faculties: Mapping[int, str],
     details: TermDetails,
     read_bookings: Callable[[], BookedSections] = dict,
+    week_numbers: WeekNumbering | None = None,
 ) -> ParsedList:
     """Read the rows like `import --columns … --cross-listed --keep-rooms`. A faulty row costs only its own section.
 
     `read_bookings` is called only if the rows of a request name different rooms.
     """
+    options = ListOptions(term, faculties, details=details, week_numbers=week_numbers or TERM_WEEKS, dividing_rooms={})
     # Only a first reading shows which rows make one request, after cross-listed sections are combined.
-    whole = _parse_list(rows, term, faculties, details, {})
+    whole = _parse_list(rows, options)
     divisions = list(_find_room_divisions(rows, whole.parsed_file, RoomFinder(details.catalog)))
     bookings = read_bookings() if divisions else {}
     dividing_rooms: RoomsByLine = {}
     for request, division in divisions:
         if should_divide(request, division, bookings):
             dividing_rooms |= division
-    return _parse_list(rows, term, faculties, details, dividing_rooms) if dividing_rooms else whole
+    return _parse_list(rows, replace(options, dividing_rooms=dividing_rooms)) if dividing_rooms else whole
 
 
 def _find_room_divisions(
@@ -159,13 +163,12 @@ def named_room_ids(row: Section, room_finder: RoomFinder) -> list[str]:
     return [room.id for room in room_finder.rooms_in(cell_text(row.room))]
 
 
-def _parse_list(
-    rows: Sequence[Section], term: str, faculties: Mapping[int, str], details: TermDetails, dividing_rooms: RoomsByLine
-) -> ParsedList:
+def _parse_list(rows: Sequence[Section], options: ListOptions) -> ParsedList:
+    details = options.details
     problems: dict[int, Sequence[Diagnostic]] = {}
     field_errors: dict[int, Sequence[Diagnostic]] = {}
     try:
-        parsed_file = _parse_rows_as_table(rows, term, faculties, details, dividing_rooms, field_errors)
+        parsed_file = _parse_rows_as_table(rows, options, field_errors)
     except InvalidImportFile as error:
         # No row is usable, and the reader's message is about a file's columns.
         code = "no_program" if error.diagnostic.code == "nothing" else "no_hours_there"
@@ -177,7 +180,7 @@ def _parse_list(
         for line in note.lines:
             if note.code in _SKIPPED:
                 problems[line - 1] = [note]
-            elif note.code in WARNINGS or note.code == "merged_overlap":
+            elif note.code in WARNINGS or note.code in _ROW_NOTES:
                 notes[line - 1].append(str(note._replace(lines=())))
     request_of = dict[int, int]()
     requests = []
@@ -200,7 +203,7 @@ def _parse_list(
             notes[line - 1].append(str(note._replace(lines=())))
     problems |= field_errors
     # The reader lists only the first row of a section that it excludes as a whole.
-    resolver = FacultyResolver(faculties)
+    resolver = FacultyResolver(options.faculties)
     other_row = [Diagnostic("unclear_group")]
     left_out = [
         SkippedRow(
@@ -334,12 +337,7 @@ def _intern_field_set(fields: frozenset[str]) -> frozenset[str]:
 
 
 def _parse_rows_as_table(
-    rows: Sequence[Section],
-    term: str,
-    faculties: Mapping[int, str],
-    details: TermDetails,
-    dividing_rooms: RoomsByLine,
-    field_errors: dict[int, Sequence[Diagnostic]],
+    rows: Sequence[Section], options: ListOptions, field_errors: dict[int, Sequence[Diagnostic]]
 ) -> RequestImport:
     """Read the rows as a table. Those with invalid dates are left out and added to `field_errors`, by index."""
     if not any(map(_has_times, rows)):
@@ -358,7 +356,7 @@ def _parse_rows_as_table(
     for index, row in enumerate(rows):
         try:
             part = _keep_first_date_only(row) if row.dates else row
-            days = _date_range_cells(part, details.calendar)
+            days = _date_range_cells(part, options.details.calendar)
         except _InvalidRowField as error:
             # With invalid times, the reader also leaves out the section's other rows, so that it keeps its meetings.
             field_errors[index] = [error.diagnostic]
@@ -372,15 +370,7 @@ def _parse_rows_as_table(
     given = {
         line: (cell_text(row.room), cell_text((row.details or {}).get(INSTRUCTOR))) for line, row in enumerate(rows, 1)
     }
-    options = ListOptions(
-        term,
-        faculties,
-        columns=",".join(columns),
-        details=details,
-        rooms_and_instructors=given,
-        dividing_rooms=dividing_rooms,
-    )
-    parsed_file = read_list(source, options)
+    parsed_file = read_list(source, replace(options, columns=",".join(columns), rooms_and_instructors=given))
     return parsed_file.with_combined_sections(parsed_file.combinable_listings)
 
 

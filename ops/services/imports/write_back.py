@@ -13,6 +13,7 @@ from ops.lists.request_rows import REQUEST_COLUMNS, SECTIONS
 from ops.lists.requests import RequestImport
 from ops.lists.tables.columns import format_columns_option
 from ops.lists.tables.result_columns import ROOM_SEPARATOR, FileCopy, with_result_columns
+from ops.services.imports.booked_week_numbers import find_booked_week_numbers
 from ops.services.imports.list_reader import ReadOptions
 from ops.services.imports.list_readings import ListReadings
 from ops.services.imports.row_matching import BookedRow, TermRequests
@@ -61,12 +62,16 @@ def copy_file_with_rooms(
     options: ReadOptions,
     translate: Translations,
     describe: Callable[[Diagnostic], str] = str,
+    *,
+    was_imported: bool = False,
 ) -> FileWithRooms:
     """Copy an import file and add the results of its rows. Raise `InvalidImportFile`.
 
-    `describe` translates an import note.
+    `describe` translates an import note. If this very file `was_imported`, its bookings show what its weeks count.
     """
     source = read_candidate_tables(data)
+    if was_imported:
+        options = options._replace(week_numbers=find_booked_week_numbers(source, requests, faculties, options))
     readings = ListReadings(source, requests, faculties, options)
     imported = readings.first
     results = dict(_skipped_rows(imported, describe))

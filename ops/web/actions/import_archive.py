@@ -58,8 +58,11 @@ class FileStore:
         """
         identity = [term, name, sorted(faculty_ids)]
         key = sha256(json.dumps([*identity, file.options.sheets]).encode()).hexdigest()[:32]
-        # Earlier releases can read the description if it has no duration.
-        options = [value for field, value in file.options._asdict().items() if field != "duration" or value is not None]
+        stored_options = file.options._asdict()
+        del stored_options["week_numbers"]  # see `find_booked_week_numbers`
+        if file.options.duration is None:  # so that earlier releases can read the description
+            del stored_options["duration"]
+        options = list(stored_options.values())
         description = json.dumps([*identity, options], default=date.isoformat).encode()
         with _writing:
             make_directory(self._folder.parent, 0o700)

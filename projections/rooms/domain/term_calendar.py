@@ -149,6 +149,10 @@ class TermCalendar:
     def week_count(self) -> int:
         return self.week_of(self.last)
 
+    @property
+    def middle(self) -> date:
+        return self.first + (self.last - self.first) / 2
+
     def __contains__(self, day: date) -> bool:
         return self.first <= day <= self.last
 

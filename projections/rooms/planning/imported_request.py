@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.headcount import headcount_as_seats, with_headcount
-from projections.rooms.domain.meeting_times import is_weekly
+from projections.rooms.domain.meeting_times import Hours, Weeks, is_weekly
 from projections.rooms.domain.origin import Origin, short_digest
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.domain.tuple_compatibility import added_fields
@@ -27,6 +27,7 @@ _ROW_ID_CHARS_MAX: Final = 64
         ("former_keys",),
         ("is_spread",),
         ("has_crn", "member_ids"),
+        ("former_times",),
     ],
 )
 class ImportedRequest(NamedTuple):
@@ -46,6 +47,7 @@ class ImportedRequest(NamedTuple):
     - `is_spread`: it is sent as a spread request. Until then it has one classroom and its seats, like its row
     - `has_crn`: `row_id` is a registration number, so it is no row number, however small it is
     - `member_ids`: for a cross-listed class, the `stored_row_id` of each section, in the order of `names`
+    - `former_times`: the hours and weeks with which releases up to 0.9.0 booked its rows, if they were others
     """
 
     line: int
@@ -66,6 +68,7 @@ class ImportedRequest(NamedTuple):
     is_spread: bool = False
     has_crn: bool = False
     member_ids: tuple[str, ...] = ()
+    former_times: tuple[tuple[Hours, Weeks], ...] = ()
 
     @property
     def key(self) -> tuple[int, str]:

@@ -131,6 +131,11 @@ class PreviewRow(NamedTuple):
         return [allocation for allocation in former if allocation.transaction_id != self.wish.transaction_id]
 
     @property
+    def is_unchanged(self) -> bool:
+        """Whether it was sent before, as it is."""
+        return bool(self.seq) and not (self.former or self.conflict)
+
+    @property
     def has_change_to_apply(self) -> bool:
         """Whether it differs from its bookings, and a conflict does not hold back the whole change."""
         return bool(self.former) and (self.is_amended or not self.conflict)

@@ -20,6 +20,7 @@ from ops.commands.terminal.options import (
     columns_option,
     duration_option,
     sheet_option,
+    week_numbers_option,
 )
 from ops.commands.terminal.output import output_option
 from ops.config.cluster_options import ClusterOptions
@@ -40,6 +41,7 @@ from ops.text.output_formats import JSON, TABLE
 @click.option("--show-all", is_flag=True, help="List values and unclear rows in full.")
 @sheet_option
 @duration_option
+@week_numbers_option
 @click.option("--again", is_flag=True, help="Resubmit rows that got no rooms before.")
 @click.option("--apart", is_flag=True, help="Allow a different room for each row of a section.")
 @click.option("--cross-listed", is_flag=True, help="Give sections that are taught together one room.")

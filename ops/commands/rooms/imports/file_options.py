@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
     from ops.lists.answers.meanings import ValueMeaning
+    from ops.lists.times.week_numbering import WeekNumbering
 
 
 class FileOptions(NamedTuple):
@@ -37,3 +38,4 @@ class FileOptions(NamedTuple):
     show_all: bool
     is_dry_run: bool
     spread: bool = False
+    week_numbers: WeekNumbering | None = None

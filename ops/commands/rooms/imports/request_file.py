@@ -140,6 +140,7 @@ def import_request_file(
         is_dry_run=options.is_dry_run,
     )
     preview = job.plan_if_possible() if parsed_file.requests and not parsed_file.problems else None
+    parsed_file = job.parsed_file
     if (refusal := job.term_refusal) is not None:
         if output == JSON:
             report = ImportReport(parsed_file, preview, _SAY)
@@ -167,6 +168,8 @@ def import_request_file(
         if is_default_term and not parsed_file.requests:  # dates cannot be read for the wrong term
             file_error += f". The list was read for the current term, {term}; to choose another, pass --term"
         raise OperationError(f"{file}: {printable_text(file_error)}", REFUSED)
+    if assume_yes and job.whole_week_error:
+        raise OperationError(f"{file}: {printable_text(job.whole_week_error)}", REFUSED)
     if (limit := job.exceeded_limit) is not None:
         raise OperationError(f"{file}: {limit}; nothing was sent", REFUSED)
     if options.is_dry_run and preview is not None:
@@ -203,7 +206,9 @@ def _read_request_file(
     file: Path, reader: ListReader, faculty_id: int | None, options: FileOptions, new_faculties: FacultiesToAdd
 ) -> RequestImport:
     first_day = options.first and options.first.date()
-    read_options = ReadOptions(faculty_id, options.columns, options.sheets, first_day, options.apart, options.duration)
+    read_options = ReadOptions(
+        faculty_id, options.columns, options.sheets, first_day, options.apart, options.duration, options.week_numbers
+    )
     answers = Answers(options.meanings, options.keep_columns, options.forget_answers, options.roles)
 
     def read(source: DecodedFile, faculties: Mapping[int, str], **other_options: Any) -> RequestImport:
@@ -400,6 +405,8 @@ def _print_preview(
 ) -> None:
     report = ImportReport(parsed_file, preview, _SAY)
     echo(f"{file}: {format_count(len(parsed_file.requests), 'request')}")
+    if parsed_file.requests and not parsed_file.has_hours:
+        echo(_SAY("imports.whole_week"))
     if preview is not None:
         print_section_list_changes(report, preview)
         if parsed_file.has_hours:

@@ -12,8 +12,9 @@ from typing import Any, Final, NamedTuple
 import click
 
 from ops.commands.rooms.options.default_term import default_term, find_config_for_log
-from ops.commands.terminal.options import Command, columns_option, duration_option, sheet_option
+from ops.commands.terminal.options import Command, columns_option, duration_option, sheet_option, week_numbers_option
 from ops.config.cluster_options import ClusterOptions
+from ops.lists.times.week_numbering import WeekNumbering
 from ops.log.log_point import LogPoint
 from ops.services.listings import AllocationFilter, require_term, viewed_day
 from ops.text.formatting import format_count, printable_text
@@ -36,12 +37,15 @@ class WriteBackOptions(NamedTuple):
     sheets: Sequence[str]
     first_day: date | None
     duration: int | None
+    week_numbers: WeekNumbering | None = None
 
     def check(self, allocation_filter: AllocationFilter, output: str) -> None:
         """Raise click.UsageError if the options contradict each other."""
         if self.path is None:
             if any(self):
-                raise click.UsageError("--columns, --sheet, --all-sheets, --from and --duration need --into")
+                raise click.UsageError(
+                    "--columns, --sheet, --all-sheets, --from, --duration and --week-numbers need --into"
+                )
         elif (
             allocation_filter.program
             or allocation_filter.room
@@ -75,7 +79,8 @@ def add_write_back_options(command: Command) -> Command:
         help="With --into: the first day of a term without dates.",
     )
     wrapper: Any = update_wrapper(call_with_write_back_options, command)
-    return file(columns_option(sheet_option(first_day(duration_option(wrapper)))))  # type: ignore[no-any-return]
+    wrapper = first_day(duration_option(week_numbers_option(wrapper)))
+    return file(columns_option(sheet_option(wrapper)))  # type: ignore[no-any-return]
 
 
 def print_file_with_rooms(
@@ -100,7 +105,12 @@ def print_file_with_rooms(
     require_term(term, history.terms)
     faculties = {**history.faculties, **(config.faculty_names() if config else {})}
     options = ReadOptions(
-        allocation_filter.faculty_id, into.columns, into.sheets, into.first_day, duration=into.duration
+        allocation_filter.faculty_id,
+        into.columns,
+        into.sheets,
+        into.first_day,
+        duration=into.duration,
+        week_numbers=into.week_numbers,
     )
     requests = TermRequests(history, term, allocation_filter.first_day_to_show(history, at), viewed_day(history, at))
     try:

@@ -44,6 +44,9 @@ class ImportParameters(Input):
     keep_rooms: Annotated[bool, Meta(description="Give sections the rooms that a file names.")] = False
     cross_listed: Annotated[bool, Meta(description="Give a file's sections that are taught together one room.")] = False
     spread: Annotated[bool, Meta(description="Give new rows for one date as many classrooms as they need.")] = False
+    week_numbers: Annotated[
+        str | None, Meta(description="What plain numbers of weeks count: `term`, `calendar`, or a date in week 1.")
+    ] = None
 
 
 async def import_sections(call: Call, parameters: ImportParameters, body: SectionList | bytes) -> ImportResult:
@@ -67,6 +70,7 @@ async def import_sections(call: Call, parameters: ImportParameters, body: Sectio
         keep_rooms=parameters.keep_rooms,
         cross_listed=parameters.cross_listed,
         spread=parameters.spread,
+        week_numbers=parameters.week_numbers,
         charset=content_type.get_content_charset("") if isinstance(body, bytes) else "",
     )
     return await run_import(call, sections, is_preview=parameters.plan)

@@ -45,6 +45,8 @@ class Evidence(IntEnum):
     """They have its remaining weeks, but one side has a single meeting."""
     WEEKS = 3
     MEETINGS = 4
+    FORMER_READING = 5
+    """An earlier release made the booking from these rows, whose weeks it misread."""
 
 
 @dataclass(slots=True, eq=False)
@@ -148,7 +150,8 @@ def find_continuations(
 ) -> dict[ListRow, list[Continuation]]:
     """Return what each row continues among its candidates. If that is unclear, a row has several continuations.
 
-    Shared meetings go first. Only the rows and meetings that remain are compared by their weeks.
+    Former readings go first, and then shared meetings. Only the rows and meetings that remain are compared by
+    their weeks.
     """
     section_rows = defaultdict[TermBooking, list[ListRow]](list)
     for row, bookings in candidates.items():
@@ -156,11 +159,18 @@ def find_continuations(
             section_rows[booking].append(row)
     unlisted = {booking: meetings.coming(booking) - meetings.coming(*rows) for booking, rows in section_rows.items()}
 
+    found: dict[TermBooking, Continuation] = {}
+    for booking, rows in section_rows.items():
+        if misread_rows := _find_misread_rows(booking, rows, candidates, meetings):
+            found[booking] = _continuation(booking, misread_rows, Evidence.FORMER_READING, meetings)
+    corrected = {row for continuation in found.values() for row in continuation.rows}
+    section_rows = defaultdict(list, {booking: rows for booking, rows in section_rows.items() if booking not in found})
+
     sharing_rows = defaultdict[TermBooking, list[ListRow]](list)
     for row, bookings in candidates.items():
-        for booking in _closest_bookings(row, bookings, unlisted, meetings):
+        others = [] if row in corrected else [booking for booking in bookings if booking not in found]
+        for booking in _closest_bookings(row, others, unlisted, meetings):
             sharing_rows[booking].append(row)
-    found: dict[TermBooking, Continuation] = {}
     for booking, rows in sharing_rows.items():
         if _shares_enough(rows, booking, meetings):
             found[booking] = _continuation(booking, rows, Evidence.MEETINGS, meetings)
@@ -189,6 +199,10 @@ def have_same_values(one: Item, other: Item) -> bool:
     return _values(one) == _values(other)
 
 
+def title_of(item: Item) -> str:
+    return dict(item.origin.details).get("title", "")
+
+
 def weeks_of(meetings: Iterable[WeekMeeting]) -> set[int]:
     return {meeting.week for meeting in meetings}
 
@@ -197,6 +211,27 @@ def _continuation(
     booking: TermBooking, rows: Sequence[ListRow], evidence: Evidence, meetings: ListedMeetings
 ) -> Continuation:
     return Continuation(booking, rows, evidence, meetings.coming(*rows), meetings.coming(booking))
+
+
+def _find_misread_rows(
+    booking: TermBooking,
+    rows: Sequence[ListRow],
+    candidates: dict[ListRow, list[TermBooking]],
+    meetings: ListedMeetings,
+) -> list[ListRow]:
+    """Return the rows from which an earlier release made a booking, and that have no booking of their own yet."""
+    times = booking.origin.times.hours, booking.origin.times.weeks
+    # Tests at their class's hours have its former reading too, but usually a title of their own.
+    misread = [row for row in rows if times in row.request.former_times and title_of(row) == title_of(booking)]
+    if not misread:
+        return []
+
+    def is_unchanged(row: ListRow, other: TermBooking) -> bool:
+        return meetings.whole(row) == meetings.whole(other) and have_same_values(row, other)
+
+    if any(is_unchanged(row, booking) for row in rows):
+        return []
+    return [row for row in misread if not any(is_unchanged(row, other) for other in candidates[row])]
 
 
 def _closest_bookings(

@@ -26,6 +26,7 @@ from projections.rooms.planning.matching.continued_bookings import (
     SectionBookings,
     find_continuations,
     have_same_values,
+    title_of,
     weeks_of,
 )
 from projections.rooms.planning.matching.list_row import ListRow
@@ -148,7 +149,7 @@ class ListKind:
         return class_count > 0 and class_count >= exam_count
 
     def _shares_meetings(self, row: ListRow) -> bool:
-        return any(each.evidence == Evidence.MEETINGS for each in self.continuations[row])
+        return any(each.evidence >= Evidence.MEETINGS for each in self.continuations[row])
 
     def _may_be_moved_class(self, row: ListRow) -> bool:
         """An unsure list books a class's last meeting on a new day as an exam. That must not settle its next import."""
@@ -172,7 +173,7 @@ class ListKind:
         found = []
         for each in self.continuations.get(row, ()):
             # One date in a class's last week is its exam if it has another title.
-            is_last_week = each.evidence == Evidence.LAST_WEEK and _title_of(row) == _title_of(each.booking)
+            is_last_week = each.evidence == Evidence.LAST_WEEK and title_of(row) == title_of(each.booking)
             if is_last_week or each.evidence >= Evidence.WEEKS:
                 found.append(each)
         return found
@@ -228,10 +229,6 @@ class ListKind:
         return max(weeks_of(self._meetings.whole(*self._rows)), default=0)
 
 
-def _title_of(item: Item) -> str:
-    return dict(item.origin.details).get("title", "")
-
-
 def _is_series(row: ListRow) -> bool:
     times = row.origin.times
     return is_weekly(times.times) and not is_short_event(times) and not may_be_tests(times)
@@ -239,7 +236,7 @@ def _is_series(row: ListRow) -> bool:
 
 def _may_be_exams_of_class(continuation: Continuation) -> bool:
     """Return whether rows that continue a class could as well be its exams."""
-    if continuation.listed >= continuation.imported:
+    if continuation.evidence == Evidence.FORMER_READING or continuation.listed >= continuation.imported:
         return False
     has_only_short_rows = continuation.has_only_short_rows
     # Tests can fill a class's last weeks, but a class rarely changes its hours and its other values at once.

@@ -98,7 +98,8 @@ class RowKinds:
         """Return what a row follows. If a class and its exam fit equally, the list's kind decides."""
         has_classes = self._list.has_classes
         is_followed = self._is_followed_by_class_row if has_classes else self._is_followed_by_exam_row
-        found = [each for each in self._list.continuations[row] if is_followed(row, each)]
+        continuations = self._list.continuations[row]
+        found = [each for each in continuations if each.evidence == Evidence.FORMER_READING or is_followed(row, each)]
         own = [each for each in found if each.booking.is_exam != has_classes]
         return own or found
 

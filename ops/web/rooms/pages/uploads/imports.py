@@ -45,6 +45,7 @@ from ops.web.rooms.pages.administration.first_steps import publishing_url
 from ops.web.rooms.pages.uploads.import_columns import REQUEST_FILES, ColumnChooser
 from ops.web.rooms.pages.uploads.import_preview import ImportView
 from ops.web.rooms.pages.uploads.import_values import ANSWER_FIELDS, read_answers
+from ops.web.rooms.pages.uploads.week_numbers import WeekNumbersFields, build_week_numbers_question
 from ops.web.routes import Access, PageRoute
 from ops.web.server import get_site_context, render_template, translations_for
 from ops.web.sessions import current_user
@@ -151,6 +152,7 @@ class _ImportPages:
         log = FollowedLog(self._config, self._follower, get_site_context(request).download_workers)
         reader = ListReader.for_term(self._follower.history, self._config, term, list_name).with_log(log)
         options = ReadOptions(faculty_id, file.columns, file.sheets, first_day, apart, file.default_duration_minutes)
+        options = options._replace(week_numbers=WeekNumbersFields.of(file.options).numbering)
         earlier = self._uploads.get(str(fields.get("anterior")))
         choices = earlier.file_choices if earlier else PRESELECTED_CHOICES
         read = partial(reader.read, file.data, options=options, answers=file.answers, by_room=choices.keeps_rooms)
@@ -267,6 +269,7 @@ class _ImportPages:
             is_operator=operator_principal(person) is not None,
             no_keys=", ".join(_forbidden_faculties(job, self._config, person)),
             **view.values(),
+            week_numbers=job.review and build_week_numbers_question(job.parsed_file, job.review.same_file_form),
             schedule_url=self._schedule_url(job.term),
             publishing_url=publishing_url(self._follower.history, job.term),
         )
@@ -290,7 +293,7 @@ class _ImportPages:
         if person is None or _forbidden_faculties(job, self._config, person):
             raise HTTPException(403)
         fields = await read_form(request)
-        if job.review and read_answers(fields, Answers(), REQUEST_FILES) != Answers():
+        if job.review and _changes_reading(fields, job.review):
             return await self._read_file_again(request, job.review, fields)
         choices = _read_file_choices(job.file_choices if "vista" in fields else FileChoices(), fields)
         if choices.keeps_rooms != job.file_choices.keeps_rooms:  # a second reading must not block the event loop
@@ -319,6 +322,7 @@ class _ImportPages:
         answers = [field for field in fields.multi_items() if field[0] in ANSWER_FIELDS]
         choices = [field for field in fields.multi_items() if field[0] not in ANSWER_FIELDS]
         form = {**review.same_file_form, "pendientes": urlencode(choices)}
+        form |= {name: str(fields[name]) for name in WeekNumbersFields._fields if name in fields}
         return await self.handle_upload(request, FormData([*form.items(), *answers]))
 
     async def _send_unless_outdated(
@@ -365,6 +369,14 @@ class _ImportPages:
         sending = threading.Thread(target=_send_import_job, args=(job, submission, store), daemon=True)
         sending.start()
         await run_in_threadpool(sending.join, SENDING_PATIENCE_S)
+
+
+def _changes_reading(fields: FormData, review: FileReview) -> bool:
+    """Return whether the preview's form has new answers about the file's columns, values or weeks."""
+    shown = WeekNumbersFields.of(review.same_file_form)
+    chosen = WeekNumbersFields.of(fields) if "semanas" in fields else shown
+    has_new_weeks = (chosen.numbering, chosen.counts_from_date) != (shown.numbering, shown.counts_from_date)
+    return has_new_weeks or read_answers(fields, Answers(), REQUEST_FILES) != Answers()
 
 
 def _apply_preview_form_choices(job: ImportJob, fields: FormData, person: SignedInUser, is_unseen: bool) -> bool:

@@ -1,0 +1,152 @@
+"""Internal: convert the numbers in a column of weeks to weeks of the term.
+
+A cell that says `KW` or `CW` has calendar weeks. Plain numbers count what the user chooses, or else what the column's
+title says, or else weeks of the term. In the last case they may be doubtful.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from datetime import date
+from functools import cache, cached_property
+from typing import Final, NamedTuple
+
+from ops.lists.files.diagnostics import Diagnostic
+from ops.lists.files.tables import Row
+from ops.lists.list_options import ListOptions
+from ops.lists.request_rows import WEEKS
+from ops.lists.tables.cells import is_placeholder
+from ops.lists.tables.columns import IGNORED, column_cells, truncate_for_message
+from ops.lists.tables.table_detection import DetectedTable
+from ops.lists.times.week_numbering import CALENDAR_WEEKS, TERM_WEEKS
+from ops.lists.times.week_parser import WeekNumbers, find_week_numbers, names_calendar_weeks, parse_week_numbers
+from ops.lists.times.weekdays import TimeParseError
+from projections.rooms.domain.limits import WEEKS_MAX
+from projections.rooms.domain.meeting_times import Weeks, week_mask, week_ranges
+from projections.rooms.domain.requested_dates import week_numbering_calendar
+from projections.rooms.domain.requirements import Requirements
+
+_HALF_A_YEAR: Final = 26
+_OVERRUN_MAX: Final = 2
+"""A list that counts the term's weeks may include this many more, such as the weeks of exams."""
+
+
+class ListedWeeks(NamedTuple):
+    """The weeks of the term that a cell means. `begins_early` is true if it also has weeks before the first."""
+
+    weeks: Weeks = 0
+    begins_early: bool = False
+    is_calendar: bool = False
+
+
+def detect_calendar_weeks(table: DetectedTable, options: ListOptions) -> DetectedTable:
+    """Give the role `weeks` to a column of calendar weeks, if no other column has it."""
+    if table.column_indexes(WEEKS):
+        return table
+    for index in table.column_indexes(IGNORED):
+        if index in table.chosen_indexes or not _holds_calendar_weeks(table, index):
+            continue
+        if index in table.fixed_roles:  # an earlier release left it unused, and that answer was kept
+            return table.with_note(Diagnostic("unused_calendar_weeks", (table.title(index),)))
+        if options.first_day is None and options.week_numbers != TERM_WEEKS:
+            return table.with_note(Diagnostic("dates", (table.title(index),)))
+        return table.with_field(index, WEEKS)
+    return table
+
+
+def _holds_calendar_weeks(table: DetectedTable, index: int) -> bool:
+    if names_calendar_weeks(table.columns[index].title):
+        cells = table.distinct_cells(index)
+        # `CW` also stands for coursework, whose share may be 0 or 100.
+        has_other_numbers = any(cell.isdigit() and not find_week_numbers(cell) for cell in cells)
+        return not has_other_numbers and 2 * sum(bool(find_week_numbers(cell)) for cell in cells) > len(cells)
+    first_cell = next((cell for cell in column_cells(table.rows, index) if not is_placeholder(cell)), "")
+    if not names_calendar_weeks(first_cell):
+        return False
+    return all(names_calendar_weeks(cell) and find_week_numbers(cell) for cell in table.distinct_cells(index))
+
+
+class WeekColumn:
+    """A table's column of weeks. `calendar` numbers the term's weeks, and is None if its first day is unknown."""
+
+    def __init__(self, table: DetectedTable, options: ListOptions) -> None:
+        self._table = table
+        self._term = options.details.calendar
+        self.calendar = week_numbering_calendar(Requirements(term_start=str(options.first_day or "")), self._term)
+        self._index = table.column_index(WEEKS)
+        self._numbering = options.week_numbers
+        if self._numbering is None and self._index is not None:
+            self._numbering = CALENDAR_WEEKS if names_calendar_weeks(table.columns[self._index].title) else None
+        self._convert = cache(self._convert_cell)
+
+    def cell(self, row: Row) -> str:
+        cell = self._table.cell(row, WEEKS)
+        return "" if is_placeholder(cell) else cell
+
+    def term_weeks(self, row: Row) -> ListedWeeks:
+        """Return a row's weeks, of which there are none if its cell is empty. Raises `TimeParseError`."""
+        cell = self.cell(row)
+        return self._convert(cell) if cell else ListedWeeks()
+
+    def is_doubtful(self, row: Row) -> bool:
+        """Return whether a row has plain numbers that may not be weeks of the term."""
+        return self.doubt is not None and self._plain_numbers(self.cell(row)) is not None
+
+    @cached_property
+    def doubt(self) -> Diagnostic | None:
+        """Why the plain numbers do not look like weeks of the term, unless it is known what they count."""
+        if self._index is None or self._numbering is not None:
+            return None
+        row_count = 0
+        late_cells = Counter[str]()
+        for cell, count in Counter(column_cells(self._table.rows, self._index)).items():
+            parsed = self._plain_numbers(cell)
+            if parsed is None:
+                continue
+            if parsed.passes_new_year:
+                return self._doubt_about(self._index, cell)
+            row_count += count
+            if self._ends_too_late(parsed.numbers):
+                late_cells[cell] = count
+        return self._doubt_about(self._index, next(iter(late_cells))) if 2 * late_cells.total() > row_count else None
+
+    def _doubt_about(self, index: int, cell: str) -> Diagnostic:
+        return Diagnostic("doubtful_weeks", (self._table.title(index), truncate_for_message(cell)))
+
+    def _plain_numbers(self, cell: str) -> WeekNumbers | None:
+        parsed = find_week_numbers(cell)
+        return None if parsed is None or parsed.is_calendar else parsed
+
+    def _ends_too_late(self, numbers: Weeks) -> bool:
+        ranges = week_ranges(numbers)
+        is_whole_term = len(ranges) == 1 and ranges[0][0] == 1  # such as `1-18`, whatever the term's length
+        return self._term is not None and not is_whole_term and ranges[-1][1] > self._term.week_count + _OVERRUN_MAX
+
+    def _convert_cell(self, cell: str) -> ListedWeeks:
+        parsed = parse_week_numbers(cell)
+        numbering = CALENDAR_WEEKS if parsed.is_calendar else self._numbering or TERM_WEEKS
+        if parsed.needs_calendar and numbering != CALENDAR_WEEKS:
+            if self.doubt is not None:
+                raise TimeParseError("unclear_week_numbers")
+            raise TimeParseError("no_weeks", cell)
+        if numbering == TERM_WEEKS:
+            return ListedWeeks(parsed.numbers)
+        calendar = self.calendar
+        if calendar is None:
+            raise TimeParseError("weeks_need_first_day", cell)
+        numbers = {number for first, last in week_ranges(parsed.numbers) for number in range(first, last + 1)}
+        if isinstance(numbering, date):
+            weeks = [calendar.week_of(numbering) + number - 1 for number in numbers]
+        else:
+            weeks = [week for week in self._year_around_term if calendar.date_of(week, 0).isocalendar().week in numbers]
+        if not any(1 <= week <= calendar.week_count for week in weeks):
+            raise TimeParseError("not_in_term", cell)
+        mask = week_mask([week for week in weeks if 1 <= week <= WEEKS_MAX])
+        return ListedWeeks(mask, begins_early=min(weeks) < 1, is_calendar=numbering == CALENDAR_WEEKS)
+
+    @property
+    def _year_around_term(self) -> range:
+        """The weeks, numbered from the term's first, in which a calendar week is looked for."""
+        week_count = self._term.week_count if self._term else _HALF_A_YEAR
+        middle = week_count // 2
+        return range(min(1, middle - _HALF_A_YEAR + 1), max(week_count, middle + _HALF_A_YEAR) + 1)
