@@ -88,6 +88,17 @@ def are_weekday_cells(cells: Sequence[str], *, built_in_only: bool = False) -> b
         return False
 
 
+def may_be_weekdays(cell: str, *, built_in_only: bool) -> bool:
+    """Return whether a cell has only weekdays, even if it is unclear which ones, as for `M`."""
+    text = _normalize(cell)
+    if mentions_time(text):
+        return False
+    try:
+        return bool(WeekdayParser([[text]], list(BUILT_IN_DAYS), built_in_only=built_in_only).read(text))
+    except TimeParseError as error:
+        return error.diagnostic.code in ("unclear_m", "unclear_day")
+
+
 class MeetingTimeParser:
     """Parse the meeting times in one column, using all of its cells to resolve ambiguities."""
 

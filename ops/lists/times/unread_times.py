@@ -29,7 +29,7 @@ from ops.lists.tables.columns import (
 from ops.lists.tables.table_detection import DetectedTable
 from ops.lists.times.date_columns import is_timestamp
 from ops.lists.times.date_parser import DateParser, split_date_range
-from ops.lists.times.time_parser import MeetingTimeParser, are_weekday_cells
+from ops.lists.times.time_parser import may_be_weekdays, mentions_time
 from projections.rooms.domain.term_calendar import TermCalendar
 
 _SAMPLE_CELLS: Final = 100
@@ -40,6 +40,7 @@ _SUBMISSION_WORDS: Final = word_set(
     "solicitacao pedido carimbo eingang eingereicht antrag antragsdatum erstellt zeitstempel demande soumis "
     "horodateur richiesta invio"
 )
+_DAY_PAIRS: Final = ("MW", "MF", "WF", "TR")
 _WORD: Final = re.compile(r"[^\W_]+")
 _PERIODS: Final = re.compile(
     r"(?<!\d)(?:\d{3,4}\D{1,3}\d{3,4}|\d\d?(?:[:.]\d\d)?|(?<= )\d{3,4})(?: ?[ap]m\b)?(?!\d)", re.I
@@ -96,16 +97,16 @@ def _are_weekdays(cells: Sequence[str], *, has_day_title: bool) -> bool:
     """Return whether most cells are weekdays, alone or with periods: `MWF`, `M W F 9`, `M1` or `MWF 0900 0950`."""
     texts = [" ".join(_WORD.findall(_PERIODS.sub(" ", cell))) for cell in cells]
     # Other languages are slow to load, and have a weekday for almost any short code.
-    days = [text for text in texts if text and are_weekday_cells([text], built_in_only=not has_day_title)]
+    days = [text for text in texts if may_be_weekdays(text, built_in_only=not has_day_title)]
     if has_day_title:
         return 2 * len(days) > len(cells)
-    if 4 * len(days) <= 3 * len(cells) or not are_weekday_cells(days, built_in_only=True):
+    if 4 * len(days) <= 3 * len(cells):
         return False
-    # A few letters are more often codes for something else, such as the shifts `M` and `T`, or the sizes `S M L`.
-    parser = MeetingTimeParser([f"{text} 8-9" for text in days])
-    day_count = len({day for text in days for day in parser.days_in(text)})
-    has_only_letters = all(len(cell) == 1 for cell in cells)
-    return any(len(text) > 2 for text in days) or day_count > (3 if has_only_letters else 2)
+    if any(len(text) > 2 or text[1:].islower() or text in _DAY_PAIRS for text in days):
+        return True
+    # A few capitals are more often codes for something else, such as the shifts `M` and `T`, or the sizes `S M L`.
+    has_periods = any(map(mentions_time, cells))
+    return len(set(days)) > (2 if has_periods else 3)
 
 
 def _find_dates_in_term(table: DetectedTable, indexes: Sequence[int], calendar: TermCalendar) -> Iterator[Diagnostic]:

@@ -107,4 +107,4 @@ def test_mistyped_role_is_no_room_feature():
 def test_words_for_times_are_never_taken_for_room_features():
     assert "no meeting times" in refusal("Algebra;35;3\n", faculty_id=1, columns="program,seats,from")
     imported = read("Algebra;35;Mon\n", faculty_id=1, columns="program,seats,days")
-    assert (imported.requests[0].fit.needs, [note.code for note in imported.notes]) == ((), ["no_times"])
+    assert (imported.requests[0].fit.needs, [note.code for note in imported.notes]) == ((), ["unread_days"])

@@ -79,7 +79,8 @@ def test_error_names_the_missing_column(text, code, columns):
 
 
 def test_days_without_times_are_reported():
-    assert notes(read("Course,Seats,Days\nArt,20,MWF\n"), "no_times") == [(2,)]
+    assert notes(read("Course,Seats,Days\nArt,20,MWF\n"), "unread_days") == [()]
+    assert notes(read("Course,Seats,Days\nArt,20,varies\n"), "no_times") == [(2,)]
 
 
 def test_total_rows_are_skipped():

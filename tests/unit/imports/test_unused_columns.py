@@ -164,9 +164,9 @@ def test_marks_that_add_to_a_column_of_days_get_a_warning():
 
 @pytest.mark.parametrize(("titles", "cells"), [("Von,Fin2", "900,1000"), ("Hours", "3"), ("Start,End", ",")])
 def test_days_beside_unreadable_times_get_a_warning_before_rooms_are_booked_for_the_whole_week(titles, cells):
-    expected = [("no_times", "Days", 2)]
+    expected = [("unread_days", "Days", "MWF")]
     if titles.startswith("Von"):  # a known title for starts
-        expected.append(("compact_start", "Von", "900"))
+        expected.insert(0, ("compact_start", "Von", "900"))
     assert warnings(read(f"Course,Seats,Days,{titles}\nArt,20,MWF,{cells}\n")) == expected
 
 
