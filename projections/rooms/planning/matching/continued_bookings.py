@@ -223,6 +223,7 @@ def _find_misread_rows(
     times = booking.origin.times.hours, booking.origin.times.weeks
     # Tests at their class's hours have its former reading too, but usually a title of their own.
     misread = [row for row in rows if times in row.request.former_times and title_of(row) == title_of(booking)]
+    misread = [row for row in misread if row.origin.list_name == booking.origin.list_name]
     if not misread:
         return []
 

@@ -176,7 +176,7 @@ class ListComparison:
             is_complete=lambda section: options.releases_missing and self._coverage.covers_section(section),
             coming_meetings=self._meetings.coming,
         )
-        self._pairing.run()
+        self._pairing.run(self._kind.misread_bookings)
         # A weekly booking with an exam's hours could also be a class, so only a person may decide.
         if options.replaces is None or options.adopts:
             self._pairing.pair_misread_exams()

@@ -64,11 +64,20 @@ class ListKind:
         self._meetings = meetings
         self._sections = SectionBookings(rows, bookings)
         self._is_plain = is_class_export or any(map(self._is_series_without_exam, rows))
-        compared_rows = self._rows_of_sections_with_short_items() if self._is_plain else rows
+        compared_rows = self._rows_to_compare() if self._is_plain else rows
         self.candidates = {row: self._sections.of(row) for row in compared_rows}
         self.continuations = find_continuations(self.candidates, meetings)
         self.kind = Kind.CLASSES if self._is_plain else self._decide()
         self.has_classes = self.kind == Kind.CLASSES or (self.kind == Kind.UNSURE and self._repeats_class_list())
+
+    @property
+    def misread_bookings(self) -> dict[ListRow, list[TermBooking]]:
+        """By row, the bookings that an earlier release made from it with other weeks."""
+        found = {}
+        for row, continuations in self.continuations.items():
+            if bookings := [each.booking for each in continuations if each.evidence == Evidence.FORMER_READING]:
+                found[row] = bookings
+        return found
 
     @property
     def has_long_rows(self) -> bool:
@@ -111,12 +120,13 @@ class ListKind:
         """One such row shows that the list has classes, which spares comparing most rows."""
         return _is_series(row) and not any(booking.is_exam for booking in self._sections.of(row))
 
-    def _rows_of_sections_with_short_items(self) -> list[ListRow]:
+    def _rows_to_compare(self) -> list[ListRow]:
+        """Return the rows of sections with a short row or booking, and those that were read differently before."""
         names: set[str] = set()
         for item in chain[Item](self._rows, self._bookings):
             if 0 < item.origin.times.weeks.bit_count() <= TEST_WEEKS_MAX:
                 names.update(item.names)
-        return [row for row in self._rows if not names.isdisjoint(row.names)] if names else []
+        return [row for row in self._rows if row.request.former_times or not names.isdisjoint(row.names)]
 
     def _decide(self) -> Kind:
         """The first rule that fits applies."""

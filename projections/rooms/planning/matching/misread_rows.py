@@ -1,22 +1,41 @@
-"""Internal: pair rows with the bookings that an earlier release made of them, when it read fewer columns.
-
-Those bookings have no origin.
-"""
+"""Internal: pair rows with the bookings that an earlier release made of them, when it read them differently."""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Sequence
+from collections.abc import Hashable, Mapping, Sequence
 
 from projections.rooms.domain.meeting_times import hours_overlap, meetings
+from projections.rooms.planning.connected_groups import connected_groups
 from projections.rooms.planning.matching.list_row import ListRow, is_same_activity, room_kind
 from projections.rooms.planning.matching.pairing_pool import Item, PairingPool, weekly_key
 from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.term_bookings import TermBooking
 
 
+def pair_misread_weeks(pool: PairingPool, misread: Mapping[ListRow, Sequence[TermBooking]]) -> None:
+    """Let rows amend or replace the bookings that were made from them with other weeks."""
+    bookings_by_row = {}
+    for row in pool.open_rows() if misread else ():
+        bookings = [booking for booking in pool.open_bookings(misread.get(row, ())) if booking.names == row.names]
+        # A request without rooms counts only if it was the row's last.
+        if found := [booking for booking in bookings if booking.is_active] or bookings[-1:]:
+            bookings_by_row[row] = found
+    for rows in connected_groups(bookings_by_row):
+        bookings = list(dict.fromkeys(booking for row in rows for booking in bookings_by_row[row]))
+        if all(len(bookings_by_row[row]) == len(bookings) == len(rows) for row in rows):
+            # Parallel classes have the same times, but each row still has its booking's transaction id.
+            for row in sorted(rows, key=lambda row: all(row.request.key != each.request.key for each in bookings)):
+                unpaired = [booking for booking in bookings if booking not in pool.paired]
+                pool.pair(row, max(unpaired, key=lambda booking: booking.request.key == row.request.key))
+            continue
+        for booking in bookings:
+            if booking.is_active:
+                pool.replace([row for row in rows if booking in bookings_by_row[row]], booking)
+
+
 def pair_exams_without_dates(pool: PairingPool, bookings: Sequence[TermBooking]) -> None:
-    """Pair exams with the weekly bookings that have their section, hours and size."""
+    """Pair exams with the weekly bookings without an origin that have their section, hours and size."""
 
     def key(item: Item) -> Hashable:
         is_short = is_short_event(item.origin.times)
@@ -31,7 +50,7 @@ def pair_exams_without_dates(pool: PairingPool, bookings: Sequence[TermBooking])
 
 
 def pair_misread_names(pool: PairingPool, bookings: Sequence[TermBooking]) -> None:
-    """Let open rows replace a request if they cover each of its meetings.
+    """Let open rows replace a request without an origin if they cover each of its meetings.
 
     Reading more columns turns `BIOL` into `BIOL 1400` and `BIOL 2300`, or joins rows into one section.
     """

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Hashable, Iterable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from projections.rooms.domain.meeting_times import hours_overlap, is_weekly
@@ -15,7 +15,11 @@ from projections.rooms.planning.matching.list_row import ListRow as ListRow
 from projections.rooms.planning.matching.list_row import is_same_activity
 from projections.rooms.planning.matching.list_row import room_kind as room_kind
 from projections.rooms.planning.matching.list_row import section_key as section_key
-from projections.rooms.planning.matching.misread_rows import pair_exams_without_dates, pair_misread_names
+from projections.rooms.planning.matching.misread_rows import (
+    pair_exams_without_dates,
+    pair_misread_names,
+    pair_misread_weeks,
+)
 from projections.rooms.planning.matching.pairing_pool import Item, PairingPool, PairTest, weekly_key
 from projections.rooms.planning.matching.regrouping import Regrouping, Section, sections_of
 from projections.rooms.planning.matching.reinterpreted_rows import pair_reinterpreted, pair_reinterpreted_at_other_hours
@@ -73,8 +77,10 @@ class RowPairing:
         self.paired = self._pool.paired
         """The bookings that have been matched to a row."""
 
-    def run(self) -> None:
+    def run(self, misread: Mapping[ListRow, Sequence[TermBooking]] | None = None) -> None:
+        """`misread` has, by row, the bookings that an earlier release made from it with other weeks."""
         self._pair_unchanged_rows()
+        pair_misread_weeks(self._pool, misread or {})
         if not self._pool.open_rows():
             return
         ids = RowIds(self._rows, self._active)
