@@ -1,0 +1,61 @@
+"""The preview asks what doubtful numbers of weeks count, and says when rows take the whole week."""
+
+from __future__ import annotations
+
+from itertools import count
+
+import pytest
+
+from tests.web.client import Upload
+
+HAS_CONFIGURED_ROOMS = True
+YEARS = count(2035, 28)
+"""The calendar repeats after 28 years, so that each test's term has the same weeks, but its own rooms."""
+
+
+@pytest.fixture
+def preview(site, browse, tmp_path):
+    """Return a function that uploads a list for a new term, which has the calendar weeks 36 to 50."""
+    year = next(YEARS)
+    term = f"weeks-{year}"
+    (tmp_path / "rooms.csv").write_text("room,seats\nA-1,40\n")
+    site.run("term", "open", term, "--rooms", tmp_path / "rooms.csv", "--yes")
+    site.run("term", "dates", term, f"{year}-09-03", f"{year}-12-14")
+
+    def upload(text):
+        page = browse("/pedir/lista")
+        page.select("#periodo", term)
+        page.select("#facultad", "Ciencias")
+        page.upload("#archivo", Upload("lista.csv", text.encode()))
+        page.click("Vista previa")
+        return page, year
+
+    return upload
+
+
+def test_user_chooses_what_doubtful_weeks_count(preview, check_look):
+    page, year = preview("Course,Section,Hours,Weeks\nArt,A,Mo 8-10,38-40\n")
+    assert (page.count("#week-numbers details[open]"), page.count("#unclear"), page.count("#new")) == (1, 1, 0)
+    check_look(page, "week-numbers")
+
+    page.select("#semanas", "semanas del año")
+    page.click("Leer las semanas otra vez")
+    assert "17 de septiembre" in page.text("#new")
+
+    # The button that books must not ignore a choice that was not applied.
+    page.select("#semanas", "semanas desde una fecha")
+    page.fill("#semana-uno", f"{year}-01-08")
+    page.click("Reservar aula para un grupo")
+    assert "24 de septiembre" in page.text("#new")
+    page.click("Reservar aula para un grupo")
+    assert "La importación terminó" in page.text("#progress")
+
+    copy = page.click(page.find("a[href*='/periodos/archivos/']"))
+    assert copy.text.splitlines()[1] == "Art,A,Mo 8-10,38-40,A-1,"
+
+
+def test_preview_says_that_rows_take_the_whole_week(preview, check_look):
+    page, _ = preview("Course,Students,Mtg Days,Mtg Beg\nArt,20,MWF,900\n")
+    assert "toda la semana" in page.text("#whole-week.warning")
+    assert "Mtg Days" in page.text("#warnings")
+    check_look(page, "whole-week")
