@@ -7,6 +7,7 @@ from collections import Counter, defaultdict
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import cache, partial
+from itertools import filterfalse
 from typing import Final
 
 from ops.lists.courses.booked_parts import divide_by_room, divide_like_bookings
@@ -134,11 +135,12 @@ class SectionReader:
 
     def _add_notes_on_weeks(self, sections: Sequence[ImportedSection]) -> None:
         notes = self._row_parser.notes
-        if self._weeks_parser.column.doubt is not None:
-            notes.extend([self._weeks_parser.column.doubt])
+        column = self._weeks_parser.column
+        if column.doubt is not None:
+            notes.extend([column.doubt])
         outside = defaultdict[str, list[tuple[Row, str]]](list)
         for section in sections:
-            for row in section.rows:
+            for row in filterfalse(column.is_doubtful, section.rows):
                 reading = self._weeks_parser.read(row)
                 if reading.ignores_last_day:
                     notes.add("one_day_range", rows=[row])

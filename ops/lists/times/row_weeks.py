@@ -173,7 +173,8 @@ class RowWeeksParser:
         if term is None or not (schedule.weeks or schedule.last):
             return False
         times = Times.of(restrict_to_weeks(schedule.hours, schedule.weeks))
-        return times.overlaps(term.days(term.last + timedelta(1), schedule.last))
+        # A row without any meeting in the term is refused, and needs no note.
+        return times.overlaps(term.days(term.last + timedelta(1), schedule.last)) and bool(schedule.meetings(term))
 
     def _dates_of(self, row: Row) -> Mapping[date, str]:
         """Return a row's dates, each with its cell."""
