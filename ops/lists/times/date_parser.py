@@ -207,7 +207,9 @@ class DateParser:
         """Return whether both numbers of a named date may be days, as in `12 Oct, 26 Oct` or `Oct 12, 26`."""
         if len(match[2]) == 4 or len(match[4]) == 4 or _DAY_OR_YEAR.fullmatch(match[0]):
             return False
-        before, between, after = match[1], match[3], match.string[match.end(4) :]
+        before = match[1]
+        between = match[3]
+        after = match.string[match.end(4) :]
         if not _words(between):
             return _has_month(before) and int(match[4]) not in self._short_years
         word = _find_month_word(match[0])
@@ -221,7 +223,8 @@ def _find_short_years(texts: Collection[str]) -> set[int]:
     counts = Counter[int]()
     years = set()
     for match in filter(None, map(_MONTH_FIRST.fullmatch, texts)):
-        day, number = int(match[1]), int(match[2])
+        day = int(match[1])
+        number = int(match[2])
         counts[number] += 1
         if number <= day or number > _DAYS_MAX:  # a list of days ascends
             years.add(number)

@@ -164,7 +164,8 @@ def find_continuations(
         if misread_rows := _find_misread_rows(booking, rows, candidates, meetings):
             found[booking] = _continuation(booking, misread_rows, Evidence.FORMER_READING, meetings)
     corrected = {row for continuation in found.values() for row in continuation.rows}
-    section_rows = defaultdict(list, {booking: rows for booking, rows in section_rows.items() if booking not in found})
+    for booking in found:
+        del section_rows[booking]
 
     sharing_rows = defaultdict[TermBooking, list[ListRow]](list)
     for row, bookings in candidates.items():
@@ -230,9 +231,12 @@ def _find_misread_rows(
     def is_unchanged(row: ListRow, other: TermBooking) -> bool:
         return meetings.whole(row) == meetings.whole(other) and have_same_values(row, other)
 
+    def has_own_booking(row: ListRow) -> bool:
+        return any(is_unchanged(row, other) for other in candidates[row])
+
     if any(is_unchanged(row, booking) for row in rows):
         return []
-    return [row for row in misread if not any(is_unchanged(row, other) for other in candidates[row])]
+    return [row for row in misread if not has_own_booking(row)]
 
 
 def _closest_bookings(
