@@ -424,7 +424,8 @@ def _parse_engine(value: object, root: Path, cluster_id: str) -> JetStreamConfig
     if "urls" not in values:
         raise ConfigError("engine.urls", "is missing")
     files = {key: root / values[key] for key in ("credentials", "ca") if key in values}
-    return JetStreamConfig(**{"stream": cluster_id.replace(".", "-")} | values | files)
+    settings: dict[str, Any] = {"stream": cluster_id.replace(".", "-"), **values, **files}
+    return JetStreamConfig(**settings)
 
 
 def _parse_mail(value: object, root: Path) -> MailConfig:

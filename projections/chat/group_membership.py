@@ -203,14 +203,14 @@ class GroupRegistry:
             case GroupCreated(group):
                 self.groups[group] = set()
             case GroupDestroyed(group):
-                for user in self.groups.pop(group):
+                for user in sorted(self.groups.pop(group)):
                     self.users[user].remove(group)
             case UserCreated(user, groups):
                 self.users[user] = set(groups)
                 for group in groups:
                     self.groups[group].add(user)
             case UserDestroyed(user):
-                for group in self.users.pop(user):
+                for group in sorted(self.users.pop(user)):
                     self.groups[group].remove(user)
             case Joined(user, group):
                 self.users[user].add(group)

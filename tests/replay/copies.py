@@ -16,6 +16,7 @@ from projections.rooms.machine import NAME
 from projections.rooms.queries.allocations import AllocationHistory
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.replay import PartialReplay
+from tests.replay.dict_orders import key_orders
 from tests.replay.differences import assert_equal
 from tests.replay.snapshot_fields import HISTORY, STATE, assert_same_snapshots
 
@@ -120,16 +121,15 @@ def _summary(copy):
     for name, value in _state_attributes(copy.machine.inventory).items():
         summary[f"the state's {name}"] = value
     # Equal dictionaries may differ in order, which decides what is listed first and what is forgotten first.
-    for name, value in vars(copy.machine.inventory.directory).items():
-        if type(value) is dict:
-            summary[f"the order of the directory's {name}"] = list(value)
+    summary["the order of the state's dicts"] = key_orders(copy.machine.inventory)
+    summary["the order of the read model's dicts"] = key_orders(copy.history)
     # Not `to_plain`, because an attribute that a snapshot omits must count as a difference.
     for name, value in vars(copy.history).items():
         summary[f"the read model's {name}"] = vars(value) if isinstance(value, InternedValues | Directory) else value
     summary["the read model's _catalogs"] = list(summary["the read model's _catalogs"])
     summary["the read model's _rows_by_correction"] = _without_empty(copy.history._rows_by_correction)
     summary["the read model's wishes"] = list(copy.history.wishes), copy.history.wishes._open_term_index_by_value
-    summary["the read model's terms"] = list(copy.history.terms)
+    del summary["the read model's terms"]  # compared by attribute
     for term in copy.history.terms.values():
         for name in TermRoomHistory.__slots__:
             summary[f"{name} of {term.name}"] = getattr(term, name)
@@ -160,7 +160,6 @@ def _term_attributes(term):
     attributes["neighbors"] = [neighbor.name for neighbor in term.neighbors]
     attributes["opener"] = term.opener and [_attributes(usage) for usage in term.opener]
 
-    attributes["takers"] = list(term.takers)
     attributes["index"] = _attributes(term.index) | {
         "all_week": sorted(term.index.all_week),
         "by_program": {program: sorted(keys) for program, keys in term.index.by_program.items()},

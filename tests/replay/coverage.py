@@ -19,6 +19,7 @@ from projections.rooms.state import outcomes
 from projections.rooms.upcast import record_of
 from tests.property.bookings import histories, lifecycles
 from tests.replay import exam_operations, generated_history
+from tests.replay.dict_orders import name_of_attribute
 
 AMENDMENT_FIELDS = set(Amendment._fields) - {"faculty_id", "transaction_id"}
 _AMENDED_FIELDS = "cancelled", "earlier_seats", "series"
@@ -168,6 +169,22 @@ def constant_fields(coverages):
                 for name in _field_names(instance):
                     values_by_field[f"{source}: {type(instance).__name__}.{name}"].append(getattr(instance, name))
     return {part for field, values in values_by_field.items() for part in _constant_parts(field, values)}
+
+
+def dicts_in(samples):
+    """Return the names of all attributes that hold dicts, in these objects or in any inside them."""
+    names = set()
+    for instance in _instances_in(samples, set()):
+        for field in _field_names(instance):
+            if _has_dict(getattr(instance, field)):
+                names.add(name_of_attribute(instance, field))
+    return names
+
+
+def _has_dict(value):
+    if type(value) in _COLLECTIONS:
+        return any(map(_has_dict, value))
+    return isinstance(value, Mapping)
 
 
 def _instances_in(value, seen_ids):

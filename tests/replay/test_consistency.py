@@ -11,14 +11,18 @@ from tempfile import TemporaryDirectory
 
 import pytest
 
+from projections.chat.events import EpochBegun
+from projections.chat.group_membership import GroupRegistry
 from projections.rooms.directory.erasure import ERASED_NAMES_MAX
 from projections.rooms.directory.events import ErasureOrdered, FormatLevelRaised, GrantCreated, KeyRevoked
 from projections.rooms.directory.format_levels import SETTINGS_LEVEL
 from projections.rooms.directory.grants import LINK, Grant
 from projections.rooms.directory.state import Directory
+from projections.rooms.state.write_model import WriteModel
 from tests.replay.cluster import ReplicatedCampus
 from tests.replay.copies import Copy, QuickReplays, assert_agree
-from tests.replay.coverage import CONSTANTS, REQUIRED, Coverage, constant_fields
+from tests.replay.coverage import CONSTANTS, REQUIRED, Coverage, constant_fields, dicts_in
+from tests.replay.dict_orders import ORDERED, UNORDERED, key_orders
 from tests.replay.expected_records import ExpectedRecords
 from tests.replay.generated_history import GeneratedHistory
 from tests.replay.probes import probes_for
@@ -146,6 +150,45 @@ def test_every_field_of_every_command_event_and_saved_state_takes_two_values(cov
     unlisted = "\n".join(sorted(constant - CONSTANTS.keys()))
     assert not unlisted, f"these never vary; generate values, or list them in CONSTANTS:\n{unlisted}"
     assert sorted(CONSTANTS.keys() - constant) == [], "these vary; remove them from CONSTANTS"
+
+
+@pytest.fixture
+def registry():
+    """The messenger's state, with epochs whose ids are not sorted."""
+    registry = GroupRegistry()
+    for epoch, run_id in enumerate("bca", 1):
+        registry.record(EpochBegun(epoch, run_id))
+    return registry
+
+
+@pytest.fixture
+def saved_states(coverages, registry):
+    states = [state for coverage in coverages for state in coverage.samples["state"] if isinstance(state, WriteModel)]
+    histories = [history for coverage in coverages for history in coverage.samples["history"]]
+    return [*states, *histories, registry]
+
+
+@pytest.mark.summary
+def test_every_dict_is_either_ordered_or_treated_as_a_set(saved_states):
+    names = dicts_in(saved_states)
+    assert sorted(names - (ORDERED ^ UNORDERED)) == [], "add each to either ORDERED or UNORDERED in dict_orders.py"
+    assert sorted((ORDERED | UNORDERED) - names) == [], "these do not exist; remove them from dict_orders.py"
+
+
+@pytest.mark.summary
+def test_every_ordered_dict_is_compared_with_several_keys(saved_states):
+    compared = {"Directory.pending_erasures"}  # by its own test below
+    for state in saved_states:
+        for name, keys_by_path in key_orders(state).items():
+            if any(len(keys) > 1 for keys in keys_by_path.values()):
+                compared.add(name)
+    assert sorted(ORDERED - compared) == [], "generate more entries for these, or move them to UNORDERED"
+
+
+def test_snapshot_keeps_the_order_of_the_messengers_dicts(registry):
+    restored = registry.fresh()
+    restored.restore(registry.to_plain())
+    assert key_orders(restored) == key_orders(registry)
 
 
 def test_a17_revoking_a_key_ends_its_links_in_their_order():

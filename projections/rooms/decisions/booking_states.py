@@ -12,7 +12,7 @@ from projections.rooms.domain.requirements import shown_program
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.events import Corrected, Released, TermDated
-from projections.rooms.state.term import TransactionKey
+from projections.rooms.state.term import TransactionKey, transaction_sort_key
 from projections.rooms.state.write_model import WriteModel
 from projections.rooms.upcast import record_of
 
@@ -33,7 +33,7 @@ def changed_bookings(
         calendar = TermCalendar.from_plain(record.first, record.last, record.pauses)
         for term in (term for term in state.terms.values() if term.number == record.number):
             confirmed_requests = dict((*state.confirmed_outcomes(term), *state.outcomes_without_rooms(term)))
-            for key in (*confirmed_requests, *term.past):
+            for key in (*confirmed_requests, *sorted(term.past, key=transaction_sort_key)):
                 booking = booking_from_state(state, key)
                 yield key, (booking, booking._replace(calendar=calendar))
 

@@ -263,7 +263,7 @@ def _revoke_grants(directory: Directory, change: events.GrantsRevoked) -> events
 
 def _add_faculties(state: WriteModel, quotas: Quotas, change: events.FacultiesAdded) -> events.FacultiesAdded | None:
     names = state.faculties | state.directory.faculties
-    ids = {normalize_name(name): faculty_id for faculty_id, name in names.items()}
+    ids = {normalize_name(name): faculty_id for faculty_id, name in sorted(names.items())}
     added = {}
     for faculty_id, name in change.faculties:
         if names.setdefault(faculty_id, name) != name:

@@ -305,7 +305,7 @@ class RequestedChanges:
             if amendment.series is None and requirements.times != section.fit.times:
                 requirements = requirements._replace(series=())
         else:
-            _check_values(section.fit._replace(**amendment.values | {"details": ()}))
+            _check_values(section.fit._replace(**amendment.values)._replace(details=()))
             _check_values(Requirements(dates=amendment.restores))
             try:
                 requirements = self._amended_requirements(section.fit, amendment)

@@ -270,7 +270,7 @@ def decide_answer(state: WriteModel, command: Answer, now_us: int) -> Decision:
     # No request with such an id was ever accepted, and it may not fit into a lookup key.
     if not is_text(transaction_id) or not 0 <= (command.faculty_id or 0) <= ID_MAX:
         return ReadResult(unknown_result(transaction_id))
-    faculty_ids = state.faculties if command.faculty_id is None else (command.faculty_id,)
+    faculty_ids = sorted(state.faculties) if command.faculty_id is None else (command.faculty_id,)
     finished_transactions = []
     for owner in faculty_ids:
         outcome = state.find_outcome(owner, request_id)

@@ -43,7 +43,7 @@ def users_by_room(
 def _each_user(state: WriteModel, term: Term, calendar: TermCalendar, rooms: int) -> Iterator[tuple[int, RoomUser]]:
     if not rooms:
         return
-    for room in (*term.closures, *positions_in(term.closed)):
+    for room in (*sorted(term.closures), *positions_in(term.closed)):
         if rooms >> room & 1:
             yield room, RoomUser(term, None, times_within_term(calendar, term.closed_times(room)))
     for allocation, position, placed_times in state.occupants(term, rooms):
@@ -89,7 +89,7 @@ def requests_in_closed_rooms(
                 times = requested_times(other.calendar, hold.rooms.hours)
                 if any(map(other.calendar.convert_to_calendar(times, term.calendar).overlaps, closed_times)):
                     holds.append(hold)
-    holds.sort(key=lambda hold: hold.seq)  # a restored snapshot may list them in another order
+    holds.sort(key=lambda hold: hold.seq)
     return {(hold.reserved.faculty_id, hold.request_id): hold for hold in holds}
 
 

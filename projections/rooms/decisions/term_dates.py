@@ -137,7 +137,7 @@ class _WeekNumberedBookings:
             self._unindexed[hold.reserved.faculty_id, hold.request_id] = schedule_of(requirements)
         self.calendars: dict[ScheduleKey, TermCalendar] = {}
         """For each schedule, the calendar that gave its weeks their dates."""
-        for schedule in (*term.index.by_schedule, *self._unindexed.values()):
+        for schedule in (*sorted(term.index.by_schedule), *self._unindexed.values()):
             if weeks_in(schedule.hours):
                 calendar = term.calendar or week_numbering_calendar(Requirements(term_start=schedule.term_start), None)
                 if calendar is not None:

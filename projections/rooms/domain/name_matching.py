@@ -100,9 +100,9 @@ class SimilarNameIndex:
         self._names_by_key.setdefault(course_key(name), {})[name] = None
 
     def similar_names(self, name: str) -> Sequence[str]:
-        """Return the known names that are similar to `name`, excluding `name` itself."""
+        """Return the known names that are similar to `name`, excluding `name` itself, in sorted order."""
         candidates = self._names_by_key.get(course_key(name), ())
-        return [other for other in candidates if other != name and are_alike(name, other)]
+        return sorted(other for other in candidates if other != name and are_alike(name, other))
 
 
 def course_key(name: str) -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Set as AbstractSet
 from functools import lru_cache
 from itertools import compress
 
@@ -188,9 +189,9 @@ class HistoryLookups(RoomOccupants):
     def is_by_requester(self, seq: int) -> bool:
         return self.rule_records.role_at(seq) == REQUESTER_ROLE
 
-    def rows_at(self, seq: int) -> Collection[int]:
+    def rows_at(self, seq: int) -> AbstractSet[int]:
         """Return the rows of the bookings that event `seq` names. An event of a whole term names none."""
-        return [self.subjects[seq - 1]] if self.kinds[seq - 1] else self._rows_by_correction.get(seq, ())
+        return {self.subjects[seq - 1]} if self.kinds[seq - 1] else self._rows_by_correction.get(seq, set())
 
     def steps_at(self, seq: int) -> list[BookingStep]:
         """Return the step of each booking that event `seq` names."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from heapq import heapify, heappop, heappush
 from itertools import chain
+from operator import attrgetter
 
 from es.codec import Plain
 from projections.rooms.event_encoding import stored_fields
@@ -115,8 +116,9 @@ class Holds:
         return hold
 
     def holds_in_term(self, term: Term) -> list[Hold]:
-        """Return the active holds of a term."""
-        return [hold for hold in chain.from_iterable(self._holds_by_request_id.values()) if hold.term is term]
+        """Return the active holds of a term, oldest first."""
+        holds = [hold for hold in chain.from_iterable(self._holds_by_request_id.values()) if hold.term is term]
+        return sorted(holds, key=attrgetter("seq"))
 
     def remove_term_holds(self, term: Term) -> list[Hold]:
         """Remove all holds of a term and return them."""

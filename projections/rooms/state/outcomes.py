@@ -171,5 +171,5 @@ def unpack(data: bytes) -> TransactionOutcome:
     if len(values) <= _PLAIN_FIELDS:
         return TransactionOutcome(*values)
     requirements = Requirements.from_stored(values[_PLAIN_FIELDS])
-    fields = (*values[:_PLAIN_FIELDS], requirements, *values[_PLAIN_FIELDS + 1 :])
+    fields: tuple[Any, ...] = (*values[:_PLAIN_FIELDS], requirements, *values[_PLAIN_FIELDS + 1 :])
     return TransactionOutcome(*fields)

@@ -50,7 +50,8 @@ TransactionKey = tuple[int, str | bytes]
 """The faculty id and request id that identify a transaction."""
 
 
-def _transaction_sort_key(key: TransactionKey) -> bytes:
+def transaction_sort_key(key: TransactionKey) -> bytes:
+    """Return a different key for each transaction. Text and binary request ids cannot be compared directly."""
     return transaction_lookup_key(*key)
 
 
@@ -64,7 +65,7 @@ class SplitAllocation(NamedTuple):
 def _splits_to_plain(splits: Mapping[TransactionKey, SplitAllocation]) -> tuple[Any, ...]:
     return tuple(
         (key, tuple(map(Placement.to_plain, splits[key].placements)), splits[key].is_weekly)
-        for key in sorted(splits, key=_transaction_sort_key)
+        for key in sorted(splits, key=transaction_sort_key)
     )
 
 
@@ -190,9 +191,9 @@ class Term:
         for placements, is_weekly in chain(self.split.values(), self.past.values()):
             for room, times, _ in placements:
                 masks_by_times[times.spans, is_weekly].append(self.catalog.bits[room])
-        for room, times in self.closures.items():
+        for room, times in sorted(self.closures.items()):
             masks_by_times[times.spans, False].append(1 << room)
-        for (spans, is_weekly), masks in masks_by_times.items():
+        for (spans, is_weekly), masks in sorted(masks_by_times.items()):
             for mask in merge_room_masks(masks):
                 yield mask, times_within_term(calendar, Times(spans), is_weekly)
 
@@ -204,7 +205,7 @@ class Term:
                 if bits[placement.room] & rooms:
                     transactions.append(transaction)
                     break
-        return transactions
+        return sorted(transactions, key=transaction_sort_key)
 
     def rooms_changed_by(self, catalog: Catalog) -> int:
         """Return the single rooms that make up the rooms which a new catalog removes or changes."""
@@ -346,7 +347,7 @@ class Term:
 
     def replace_catalog(self, catalog: Catalog) -> None:
         """Replace the term's catalog. Rooms that are in use must keep their index in the new catalog."""
-        for room in [room for room in self.closures if not catalog.every >> room & 1]:
+        for room in sorted(room for room in self.closures if not catalog.every >> room & 1):
             self.remove_closure(room)
         self._forget_past_of_removed_rooms(catalog)
         self.reinstatable.clear()
@@ -523,7 +524,7 @@ class Term:
         """Return the calendar, split allocations, closures and amended requests as plain data, or () without any."""
         if self.calendar is None and not (self.split or self.closures or self.requested or self.reinstatable):
             return ()
-        requested = sorted(self.requested, key=_transaction_sort_key)
+        requested = sorted(self.requested, key=transaction_sort_key)
         return (
             None if self.calendar is None else self.calendar.to_plain(),
             _splits_to_plain(self.split),

@@ -47,7 +47,14 @@ from projections.rooms.state.holds import Hold, Holds
 from projections.rooms.state.outcomes import TermCommandOutcome, TransactionOutcome
 from projections.rooms.state.owned_requests import OwnedRequest
 from projections.rooms.state.quota_usage import QuotaUsage
-from projections.rooms.state.term import ClosedTermTotals, RoomSet, SplitAllocation, Term, TransactionKey
+from projections.rooms.state.term import (
+    ClosedTermTotals,
+    RoomSet,
+    SplitAllocation,
+    Term,
+    TransactionKey,
+    transaction_sort_key,
+)
 from projections.rooms.upcast import UPCASTER
 
 Body = tuple[Any, ...]
@@ -241,7 +248,7 @@ class WriteModel:
 
     def hourly_rooms(self, term: Term) -> Iterator[tuple[int, Hours]]:
         """Yield the rooms and hours of a term's holds and unsplit allocations by the hour, merging equal schedules."""
-        for schedule, rooms_by_key in term.index.by_schedule.items():
+        for schedule, rooms_by_key in sorted(term.index.by_schedule.items()):
             for rooms in merge_room_masks(rooms_by_key.values()):
                 yield rooms, schedule.hours
         for hold in self.holds.holds_in_term(term):
@@ -265,7 +272,7 @@ class WriteModel:
         stored_commands = map(outcomes.unpack_admin_outcome, self.sessions.values_in(term.number, ACT_KEY_PREFIX))
         moves = (events.PlacementMoved(*change) for command in stored_commands for change in command.changes)
         vacating = {(move.faculty_id, move.request_id) for move in moves if move.to is None}
-        for transaction in sorted(vacating, key=lambda key: transaction_lookup_key(*key)):
+        for transaction in sorted(vacating, key=transaction_sort_key):
             outcome = self.find_outcome(*transaction)
             assert outcome is not None, "an allocation in an open term has no stored outcome"
             if not outcome.released_seq and not self.placements(transaction)[1]:
@@ -289,7 +296,7 @@ class WriteModel:
             )
             for room in allocation.positions:
                 yield allocation, room, partial_placements.get(room) or Times.of(allocation.hours)
-        for transaction in sorted(term.splits_in_rooms(term.past, rooms), key=lambda key: transaction_lookup_key(*key)):
+        for transaction in term.splits_in_rooms(term.past, rooms):
             past_placements = term.past[transaction]
             outcome = self.find_outcome(*transaction)
             assert outcome is not None, "an allocation in an open term has no stored outcome"
@@ -576,7 +583,7 @@ class WriteModel:
 
         Each program is (faculty id, program id, registered name), followed by its latest name if that is different.
         """
-        asked_as = {program: (name,) for program, name in self.asked_as.items()}
+        asked_as = {program: (name,) for program, name in sorted(self.asked_as.items())}
         return (
             tuple((catalog_id, *self._catalog_rows(catalog_id).to_plain()) for catalog_id in sorted(self.catalogs)),
             tuple(sorted(self.faculties.items())),

@@ -17,17 +17,18 @@ REMEDY = "sort it without a key, use a dict, or declare the parameter, variable 
 SET_CLASSES = {"builtins.set", "builtins.frozenset", "typing.AbstractSet", "typing.MutableSet"}
 IGNORE_ORDER = {"set", "frozenset", "any", "all", "len", "bool", "isinstance", "type"}
 IGNORE_ORDER_WITHOUT_KEY = {"sorted", "min", "max"}
+UNIQUE_KEYS = {"transaction_sort_key"}
+"""Sort keys without ties, which would keep the original order."""
 KEEP_ORDER = {"map", "filter", "list", "tuple", "chain"}
 
 
 def find_violations(module):
-    for node in module.nodes:
-        is_read = isinstance(node, ast.expr) and not isinstance(getattr(node, "ctx", None), ast.Store | ast.Del)
-        if is_read and _is_set(module.type_of(node)) and not _is_harmless(module, node):
+    for node in module.read_expressions():
+        if _is_set(module.type_of(node)) and not is_harmless(module, node):
             yield node
 
 
-def _is_harmless(module, node):
+def is_harmless(module, node):
     if ast.unparse(node) in ("set()", "frozenset()"):
         return True
     match parent := module.parents[node]:
@@ -44,7 +45,7 @@ def _is_harmless(module, node):
         case ast.BoolOp(op=ast.And(), values=values) if node is not values[-1]:  # it is the result only if it is empty
             return True
         case ast.BoolOp() | ast.IfExp() | ast.NamedExpr():
-            return _is_set(module.type_of(parent)) or _is_harmless(module, parent)
+            return _is_set(module.type_of(parent)) or is_harmless(module, parent)
     return _is_order_dropped(module, node) or _contains_set(_receiving_type(module, node))
 
 
@@ -59,7 +60,7 @@ def _is_order_dropped(module, node):
         case ast.Call(func=ast.Name("sum")):  # sums of floats and of lists depend on the order
             return [info.fullname for info in module.classes_of(parent)] == ["builtins.int"]
         case ast.Call(func=ast.Name(name)) if name in IGNORE_ORDER_WITHOUT_KEY:
-            return all(keyword.arg != "key" for keyword in parent.keywords)
+            return all(ast.unparse(each.value) in UNIQUE_KEYS for each in parent.keywords if each.arg == "key")
         case ast.Call(func=ast.Name(name)) if name in KEEP_ORDER:
             return _is_order_dropped(module, parent)
         case ast.Call(func=ast.Name(name)):
@@ -77,7 +78,8 @@ def _receiving_type(module, node):
         case ast.Return() | ast.Yield():
             return module.return_type_at(parent)
         case ast.Call() | ast.keyword():
-            return _parameter_type(module, node)
+            parameter = parameter_of(module, node)
+            return parameter and parameter.typ
         case ast.Tuple(elts=items):
             return _item_type(_receiving_type(module, parent), items.index(node))
         case ast.List() | ast.Dict() | ast.Set() | ast.ListComp() | ast.DictComp() | ast.SetComp() | ast.GeneratorExp():
@@ -92,17 +94,16 @@ def _item_type(tuple_type, index):
     return tuple_type.items[index] if isinstance(tuple_type, TupleType) else tuple_type
 
 
-def _parameter_type(module, argument):
+def parameter_of(module, argument):
+    """Return mypy's description of the parameter that receives an argument, or None."""
     parent = module.parents[argument]
     call = module.parents[parent] if isinstance(parent, ast.keyword) else parent
     signature = module.type_of(call.func)
     if not isinstance(signature, CallableType):
         return None
     if isinstance(parent, ast.keyword):
-        parameter = signature.argument_by_name(parent.arg)
-    else:
-        parameter = signature.argument_by_position(call.args.index(argument))
-    return parameter and parameter.typ
+        return signature.argument_by_name(parent.arg)
+    return signature.argument_by_position(call.args.index(argument))
 
 
 def _is_set(mypy_type):

@@ -6,6 +6,8 @@ import ast
 
 from mypy.types import NoneType
 
+from tests.replay.source_rules.local_names import values_of
+
 RULE = "a decision changes the state"
 REMEDY = "change a copy, or record the change in an event and apply it in projections/rooms/state"
 
@@ -57,32 +59,8 @@ def _is_state(module, node, followed_names=frozenset()):
         case ast.IfExp():
             sources = [node.body, node.orelse]
         case ast.Name(name) if name not in followed_names:
-            sources = _values_of(module, node)
+            sources = values_of(module, node)
             followed_names |= {name}
         case _:
             return False
     return any(_is_state(module, source, followed_names) for source in sources)
-
-
-def _values_of(module, name):
-    """Yield the expressions that are assigned to a local name, or whose members are."""
-    for function in module.functions_around(name):
-        for node in ast.walk(function):
-            match node:
-                case ast.Assign(targets=[ast.Tuple(elts=targets)], value=ast.Tuple(elts=values)):
-                    assignments = zip(targets, values, strict=False)
-                case ast.Assign():
-                    assignments = [(target, node.value) for target in node.targets]
-                case ast.AnnAssign() | ast.NamedExpr() if node.value:
-                    assignments = [(node.target, node.value)]
-                case ast.For() | ast.comprehension():
-                    assignments = [(node.target, node.iter)]
-                case _:
-                    continue
-            yield from (value for target, value in assignments if _binds(target, name.id))
-
-
-def _binds(target, name):
-    if isinstance(target, ast.Tuple):
-        return any(_binds(item, name) for item in target.elts)
-    return isinstance(target, ast.Name) and target.id == name

@@ -1,4 +1,4 @@
-"""Replicated code reads no set in its own order, and decisions change no state. These rules need no generated input."""
+"""Replicated code is deterministic, and decisions change no state. These rules need no generated input."""
 
 from __future__ import annotations
 
@@ -18,17 +18,27 @@ EXEMPTIONS = "tests/replay/source_rules/exemptions.toml"
 pytestmark = pytest.mark.timeout(400)  # mypy reads the whole application without a cache
 
 
-def paths_in(*folders):
-    files = [file for folder in folders for file in (REPOSITORY / "projections/rooms" / folder).rglob("*.py")]
-    assert files
-    return {str(file.relative_to(REPOSITORY)) for file in files}
+def paths_in(folder, *patterns):
+    paths = set()
+    for pattern in patterns:
+        files = list((REPOSITORY / folder).glob(f"{pattern}.py"))
+        assert files, f"{folder} has no {pattern}"
+        paths.update(str(file.relative_to(REPOSITORY)) for file in files)
+    return paths
 
 
 @pytest.fixture(scope="module")
 def violations():
-    replicated = paths_in(".") - paths_in("audit", "planning", "queries")
-    deciding = paths_in("decisions", "policies")
-    arguments = [SAMPLE, *sorted(replicated)], [SAMPLE, *deciding]
+    planning = paths_in("projections/rooms", "planning/**/*")
+    replicated = paths_in("projections", "rooms/**/*", "chat/**/*") - planning
+    replicated -= paths_in("projections", "rooms/audit/**/*", "rooms/queries/**/*", "chat/checker")
+    kernel = paths_in("es", "replication/**/*", "external_log/**/*", "codec", "limits", "machine", "name_validation")
+    arguments = {
+        "set_order": {SAMPLE, *replicated},
+        "dict_order": {SAMPLE, *replicated, *planning, *kernel},
+        "outside_inputs": {SAMPLE, *replicated, *planning, *kernel},
+        "state_changes": {SAMPLE, *paths_in("projections/rooms", "decisions/**/*", "policies/**/*")},
+    }
     # mypy changes the recursion limit and the garbage collector's settings, so it gets its own process.
     command = [sys.executable, "-m", "tests.replay.source_rules.violations"]
     return pickle.loads(subprocess.check_output(command, input=pickle.dumps(arguments), cwd=REPOSITORY))
@@ -47,7 +57,7 @@ def test_replicated_code_obeys_the_rules(violations, exempt_lines):
     # Counting keeps an exemption from covering a copy of its line.
     unexcused = Counter((each.path, each.line) for each in violations if each.path != SAMPLE) - exempt_lines
     messages = [
-        f"{each.path}:{each.number}: {each.rule}; {each.remedy}\n    {each.line}"
+        f"{each.path}:{each.number}: {each.advice}\n    {each.line}"
         for each in violations
         if (each.path, each.line) in unexcused
     ]
@@ -62,7 +72,12 @@ def test_every_exemption_is_needed(violations, exempt_lines):
 
 @pytest.mark.parametrize(
     ("comment", "rule"),
-    [("# set order", "a set is read in its own order"), ("# state", "a decision changes the state")],
+    [
+        ("# set order", "set_order"),
+        ("# dict order", "dict_order"),
+        ("# outside", "outside_inputs"),
+        ("# state", "state_changes"),
+    ],
 )
 def test_rule_reports_exactly_the_marked_lines_of_the_sample(violations, comment, rule):
     """A rule that no longer understands mypy's types would otherwise pass."""

@@ -34,6 +34,12 @@ class TypedModule:
             if isinstance(function, FuncDef):
                 self._signatures[function.line] = function.type
 
+    def read_expressions(self):
+        """Yield all expressions but the targets of assignments and of `del`."""
+        for node in self.nodes:
+            if isinstance(node, ast.expr) and not isinstance(getattr(node, "ctx", None), ast.Store | ast.Del):
+                yield node
+
     def type_of(self, node):
         """Return mypy's type of an expression, or None."""
         parent = self.parents[node]
@@ -76,7 +82,8 @@ def load_modules(paths):
     options.preserve_asts = True
     options.incremental = False  # a cached module has no expressions
     options.cache_dir = "/dev/null"
-    options.native_parser = False  # its columns differ from Python's after a character outside ASCII
+    if hasattr(options, "native_parser"):  # older versions have only Python's parser
+        options.native_parser = False  # its columns differ from Python's after a character outside ASCII
     names = {path: path.removesuffix(".py").removesuffix("/__init__").replace("/", ".") for path in paths}
     result = build.build([BuildSource(path, name) for path, name in names.items()], options)
     modules = [TypedModule(path, result.files[name], result.types) for path, name in names.items()]

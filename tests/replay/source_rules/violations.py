@@ -4,21 +4,23 @@ from __future__ import annotations
 
 import pickle
 import sys
+from importlib import import_module
 from types import SimpleNamespace
 
-from tests.replay.source_rules import set_order, state_changes
 from tests.replay.source_rules.typed_source import load_modules
 
 
-def find_violations(replicated_paths, deciding_paths):
-    """Yield the lines that break a rule. `deciding_paths` are among the `replicated_paths`."""
-    for module in load_modules(replicated_paths):
-        rules = [set_order, state_changes] if module.path in deciding_paths else [set_order]
-        for rule in rules:
+def find_violations(paths_by_rule):
+    """Yield the lines that break a rule. Each rule is named by its module in this folder."""
+    modules = load_modules(sorted(set().union(*paths_by_rule.values())))
+    for name, paths in paths_by_rule.items():
+        rule = import_module(f"{__package__}.{name}")
+        for module in (module for module in modules if module.path in paths):
             for number in sorted({node.lineno for node in rule.find_violations(module)}):
                 line = module.lines[number - 1].strip()
-                yield SimpleNamespace(path=module.path, number=number, line=line, rule=rule.RULE, remedy=rule.REMEDY)
+                advice = f"{rule.RULE}; {rule.REMEDY}"
+                yield SimpleNamespace(path=module.path, number=number, line=line, rule=name, advice=advice)
 
 
 if __name__ == "__main__":
-    pickle.dump(list(find_violations(*pickle.load(sys.stdin.buffer))), sys.stdout.buffer)
+    pickle.dump(list(find_violations(pickle.load(sys.stdin.buffer))), sys.stdout.buffer)

@@ -62,7 +62,7 @@ class DryRun:
         self.moved: set[tuple[int, str]] = set()
         """The faculty id and transaction id of each request that a correction has moved."""
         self.names: defaultdict[int, SimilarNameIndex] = defaultdict(SimilarNameIndex)
-        for (faculty_id, program_id), name in machine.inventory.programs.items():
+        for (faculty_id, program_id), name in sorted(machine.inventory.programs.items()):
             self._program_ids[faculty_id, name] = program_id
             self.names[faculty_id].add(name)
         while due_events := machine.due(now_us, 1_000):

@@ -189,7 +189,8 @@ def build_routes(
         choices = _free_rooms(map_builder.availability(selected.booking.term.name), selected, meetings, times)
         choices = choices.without_room(selected.room_id)
         count = len(selected.editor.booking.dated_times(times).occurrences())
-        context = _template_context(request, selected, meetings) | {"swaps": list(swaps)}
+        context = _template_context(request, selected, meetings)
+        context["swaps"] = list(swaps)
         return render_template(request, "rooms/move_meeting.html", choices=choices, count=count, **context)
 
     async def reschedule_meeting(request: Request, selected: SelectedMeeting, meetings: SelectedMeetings) -> Response:
