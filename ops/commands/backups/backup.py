@@ -19,9 +19,11 @@ from es.atomic_files import create_directory, replace_file, write_file
 from es.durable_files import flush_directory
 from es.log.lmdb_log import has_log
 from es.log.verify import verify_in_child
-from nodes.config.cluster import CHAT, ClusterConfig
+from nodes.config.cluster import CHAT, CURVE, ClusterConfig
+from nodes.keys.allow_list import AllowList
 from nodes.process.jobs import BACKUP_STATUS_FILE, encode_job_status, read_job_status
 from ops.backups.copies import copy_checkpoints, copy_log, copy_settings, read_log_origin, verify_copy
+from ops.backups.ownership import keep_owner_of
 from ops.backups.web_files import write_web_backup
 from ops.cluster.status_polling import Plain, explain_no_response, fetch_cluster_status
 from ops.commands.cluster.grants import open_grant_log
@@ -70,7 +72,8 @@ def backup(target: Path, directory: Path, final: bool) -> None:
     directory = directory.absolute()
     config = config_in_force(directory)
     try:
-        _back_up(config, directory, target, final=final)
+        with keep_owner_of(target):
+            _back_up(config, directory, target, final=final)
     except Exception as error:
         known_error = classify_error(error)
         _record_outcome(config, known_error[0] if known_error else repr(error))
@@ -112,6 +115,8 @@ def _back_up(config: ClusterConfig, directory: Path, target: Path, *, final: boo
     copy_settings(config, directory, target)
     complete = verify_copy(target / LOG, config.cluster_id)
     copy_checkpoints(checkpoint_evidence, config, target, complete.seq)
+    if config.security == CURVE and (key_problems := AllowList(config.keys).problems):
+        echo(f"warning: the backup may lack signed checkpoints: {key_problems[0]}", err=True)
     for warning in write_web_backup(config, directory, target, partial(open_grant_log, config, asks_primary=False)):
         click.echo(f"warning: {warning}", err=True)
     local = next(server for server in servers if server["data"] == str(source.data_dir))
