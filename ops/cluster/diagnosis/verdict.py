@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import tomllib
-from collections.abc import Mapping
+from collections.abc import Container, Mapping
 from functools import cache
 from pathlib import Path
 from typing import Any, Final, NamedTuple
@@ -45,6 +45,9 @@ CAUSE_FINDERS: Final = (
 )
 """Each comes before those that find its symptoms."""
 
+NOTES: Final = ("never_started",)
+"""The warnings that need no action in most clusters."""
+
 
 class ReportedCause(NamedTuple):
     """A cause in the reader's language. `next_step` begins with its machine if the cluster has several."""
@@ -65,8 +68,11 @@ class Diagnosis(NamedTuple):
     symptoms: list[str]
 
 
-def diagnose(status: Mapping[str, Any], language: str = "en") -> Diagnosis:
-    """Return the diagnosis of a cluster status (see `Observations`), such as the output of `status -o json`."""
+def diagnose(status: Mapping[str, Any], language: str = "en", *, with_notes: bool = False) -> Diagnosis:
+    """Return the diagnosis of a cluster status (see `Observations`), such as the output of `status -o json`.
+
+    With `with_notes`, the texts call the causes in NOTES notes instead of warnings.
+    """
     status, unused_faculties = _without_unused_faculties(status)
     cluster = Observations(status)
     translate = _load_texts(language)
@@ -84,13 +90,14 @@ def diagnose(status: Mapping[str, Any], language: str = "en") -> Diagnosis:
     causes.sort(key=lambda cause: cause.is_warning)
 
     verdict, summary = _find_verdict(cluster, has_fault=has_fault)
-    if verdict == HEALTHY and causes:
-        summary = Text("healthy_with_warnings", count=len(causes))
+    notes = NOTES if with_notes else ()
+    if verdict == HEALTHY and (warnings := [cause for cause in causes if cause.problem.key not in notes]):
+        summary = Text("healthy_with_warnings", count=len(warnings))
     return Diagnosis(
         verdict,
         translate(f"verdicts.{summary.key}", **summary.fields),
-        [_report(cluster, cause, translate) for cause in causes],
-        [_report(cluster, symptom, translate).message for symptom in symptoms],
+        [_report(cluster, cause, translate, notes) for cause in causes],
+        [_report(cluster, symptom, translate, notes).message for symptom in symptoms],
     )
 
 
@@ -172,13 +179,15 @@ def _find_verdict(cluster: Observations, *, has_fault: bool) -> tuple[str, Text]
     return AT_RISK, Text("degraded")
 
 
-def _report(cluster: Observations, cause: DetectedCause, translate: Translations) -> ReportedCause:
+def _report(
+    cluster: Observations, cause: DetectedCause, translate: Translations, notes: Container[str]
+) -> ReportedCause:
     next_step = "; ".join(translate(f"steps.{clause.key}", **clause.fields) for clause in cause.next_step)
     if cause.machine is not None and len(cluster.hosts) > 1:
         next_step = translate("on_machine", machine=cause.machine, host=cluster.hosts[cause.machine], step=next_step)
     message = translate(f"causes.{cause.problem.key}", **cause.problem.fields)
     if cause.is_warning:
-        message = translate("warning", message=message)
+        message = translate("note" if cause.problem.key in notes else "warning", message=message)
     return ReportedCause(cause.problem.key, message, cause.machine, next_step, cause.is_warning)
 
 

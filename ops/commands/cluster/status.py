@@ -96,7 +96,7 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
         time.sleep(POLL_S)
     processes = process_entries(cluster_status)
     connected = connected_processes(cluster_status)
-    diagnosis = diagnose(cluster_status)
+    diagnosis = diagnose(cluster_status, with_notes=output != JSON)  # JSON has only faults and warnings
     if output == JSON:
         state_digests = compare_state_digests(cluster_status["servers"])
         report = diagnosis._asdict() | {"causes": [cause._asdict() for cause in diagnosis.causes]}

@@ -215,10 +215,11 @@ def test_faculty_is_a_risk_only_once_it_has_run(tmp_path, monkeypatch):
     cluster = Cluster(tmp_path, monkeypatch, None)
     cluster.stop("faculty-1")
     cluster.config.faculty(1).data.mkdir()
-    assert (
-        "healthy: the cluster serves, but has a warning" in cluster.status().stdout,
-        cluster.state("faculty-1"),
-    ) == (True, "off")
-    assert cluster.warnings().startswith("warning: never started: faculty-1\n")
+    assert "healthy: the cluster serves, with all the protection" in cluster.status().stdout
+    assert cluster.state("faculty-1") == "off"
+    assert cluster.warnings().startswith("note: never started: faculty-1\n")
+    [cause] = json.loads(cluster.status("-o", "json").stdout)["diagnosis"]["causes"]
+    assert (cause["code"], cause["warning"]) == ("never_started", True)
+    assert cause["message"] == "warning: never started: faculty-1"
     DirectoryLock(cluster.config.faculty(1).data).release()
     assert ("at risk: " in cluster.status().stdout, cluster.state("faculty-1")) == (True, "dead")
