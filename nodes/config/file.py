@@ -423,8 +423,10 @@ def _parse_engine(value: object, root: Path, cluster_id: str) -> JetStreamConfig
     values = validate_table(value, "engine.", ENGINE)
     if "urls" not in values:
         raise ConfigError("engine.urls", "is missing")
-    files = {key: root / values[key] for key in ("credentials", "ca") if key in values}
-    settings: dict[str, Any] = {"stream": cluster_id.replace(".", "-"), **values, **files}
+    settings: dict[str, Any] = {"stream": cluster_id.replace(".", "-"), **values}
+    for key in ("credentials", "ca"):
+        if key in values:
+            settings[key] = root / values[key]
     return JetStreamConfig(**settings)
 
 

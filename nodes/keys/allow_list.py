@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from nodes.keys.file_permissions import KeysUntrusted, check_directory_trusted, trusted_owners
+from nodes.keys.key_file import KeysDamaged
 from nodes.keys.principals import Principal
 from nodes.keys.public_keys import (
     ALLOWED_FILES_MAX,
@@ -39,10 +40,17 @@ _MISSING = _FileVersion(0, 0, 0)
 
 
 class _AllowListEntry(NamedTuple):
-    """The cached result of reading one version of a file: its keys, or an error message."""
+    """The cached result of reading one version of a file: its keys, or why it is ignored."""
 
     version: _FileVersion
-    result: PublicKeys | str
+    result: PublicKeys | KeysError
+
+
+class _IgnoredKeys(NamedTuple):
+    """Why keys are ignored. `owners` has their principals as in file names, and is empty if it concerns all keys."""
+
+    error: KeysError
+    owners: Collection[str] = ()
 
 
 class AllowList:
@@ -61,8 +69,8 @@ class AllowList:
         "_keys_by_principal",
         "_keys_directory",
         "_newest_keys",
+        "_problems",
         "digests",
-        "problems",
         "revoked",
     )
 
@@ -75,11 +83,26 @@ class AllowList:
         self._newest_keys: Mapping[Principal, PublicKeys] = {}
         self.digests: Mapping[str, str] = {}
         """A digest of the allowed keys of each kind of principal, by which machines compare their lists."""
-        self.problems: tuple[str, ...] = ()
-        """An error message for each file or directory that was ignored."""
+        self._problems: tuple[_IgnoredKeys, ...] = ()
         self.revoked: frozenset[str] = frozenset()
         """The kinds of principal that lost a key in the last change."""
         self.refresh()
+
+    @property
+    def problems(self) -> tuple[str, ...]:
+        """An error message for each file or directory that was ignored."""
+        return tuple(str(problem.error) for problem in self._problems)
+
+    def explain_missing(self, principals: Iterable[Principal], remedy: str) -> str:
+        """Return the end of an error message about principals that have no allowed key: the cause and the remedy.
+
+        `remedy` says how to replace keys that are lost. It is left out if the keys exist, but are ignored.
+        """
+        names = set(map(file_name, principals))
+        errors = [error for error, owners in self._problems if not owners or names.intersection(owners)]
+        if not errors:
+            return remedy
+        return f"{errors[0]}; {remedy}" if isinstance(errors[0], KeysDamaged) else str(errors[0])
 
     def refresh(self) -> bool:
         """Reload changed files and return True if the set of allowed keys changed.
@@ -91,22 +114,38 @@ class AllowList:
             check_directory_trusted(self._keys_directory, owners)
             self._entries = {name: self._load_entry(name, version, owners) for name, version in self._file_versions()}
         except KeysUntrusted as error:
-            self.problems = (f"{error}; changes to the allow-list are ignored until then",)
+            self._problems = (
+                _IgnoredKeys(KeysUntrusted(f"{error}; changes to the allow-list are ignored until then")),
+            )
             return False
         except FileNotFoundError:
-            return self._deny_all(f"{self._directory} is missing")
+            return self._deny_all(KeysDamaged(f"{self._directory} is missing"))
         except KeysError as error:
-            return self._deny_all(str(error))
+            return self._deny_all(error)
         except OSError as error:  # for example EMFILE: a connection flood must not revoke all keys
-            self.problems = (f"{self._directory}: {error.strerror or error}; keeping the previously loaded keys",)
+            message = f"{self._directory}: {error.strerror or error}; keeping the previously loaded keys"
+            self._problems = (_IgnoredKeys(KeysError(message)),)
             return False
-        results = [entry.result for entry in self._entries.values()]
-        keys = [item for item in results if isinstance(item, PublicKeys)]
-        return self._replace_keys(keys, [item for item in results if isinstance(item, str)])
+        keys, problems = [], []
+        for name, (_, result) in self._entries.items():
+            if isinstance(result, PublicKeys):
+                keys.append(result)
+            else:
+                problems.append(_IgnoredKeys(result, [name.rsplit(".", 2)[0]]))
+        return self._replace_keys(keys, problems)
 
-    def _deny_all(self, reason: str) -> bool:
+    def _deny_all(self, error: KeysError) -> bool:
         self._entries = {}
-        return self._replace_keys((), [f"{reason}; no keys are allowed"])
+        return self._replace_keys((), [_IgnoredKeys(type(error)(f"{error}; no keys are allowed"))])
+
+    @classmethod
+    def load_trusted(cls, directory: Path) -> AllowList:
+        """Load the list for a caller that must see every key. Raises KeysUntrusted if permissions hide any."""
+        allow_list = cls(directory)
+        for error, _ in allow_list._problems:
+            if isinstance(error, KeysUntrusted):
+                raise error
+        return allow_list
 
     def principal_of(self, curve: bytes) -> Principal | None:
         """Return the principal of a Z85-encoded CURVE key, or None if the key is not allowed."""
@@ -153,7 +192,7 @@ class AllowList:
             return cached_entry
         return _AllowListEntry(version, _load_or_error(self._directory / name, owners))
 
-    def _replace_keys(self, keys: Iterable[PublicKeys], problems: list[str]) -> bool:
+    def _replace_keys(self, keys: Iterable[PublicKeys], problems: list[_IgnoredKeys]) -> bool:
         holders: dict[bytes, list[PublicKeys]] = {}
         for key in keys:
             holders.setdefault(key.curve, []).append(key)
@@ -161,8 +200,9 @@ class AllowList:
         for group in holders.values():
             if len(group) > 1:
                 names = ", ".join(str(key.principal) for key in group)
-                problems.append(f"key {group[0].fingerprint} is ignored because it has several principals: {names}")
-        self.problems = tuple(problems)
+                error = KeysDamaged(f"key {group[0].fingerprint} is ignored because it has several principals: {names}")
+                problems.append(_IgnoredKeys(error, [file_name(key.principal) for key in group]))
+        self._problems = tuple(problems)
         if by_curve == self._keys_by_curve:
             return False
         by_principal: dict[Principal, dict[str, PublicKeys]] = {}
@@ -195,10 +235,10 @@ def _file_version(entry: os.DirEntry[str]) -> _FileVersion:
     return _FileVersion(status.st_ino, status.st_size, status.st_ctime_ns)
 
 
-def _load_or_error(path: Path, owners: Collection[int]) -> PublicKeys | str:
+def _load_or_error(path: Path, owners: Collection[int]) -> PublicKeys | KeysError:
     try:
         public_keys = load_allowed_key(path, owners)
     except KeysError as error:
-        return str(error)
+        return error
     name = public_key_file_name(public_keys)
-    return public_keys if path.name == name else f"{path} must be named {name}"
+    return public_keys if path.name == name else KeysError(f"{path} must be named {name}")

@@ -15,7 +15,7 @@ from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
 from shlex import quote
-from stat import S_ISVTX, S_IWGRP, S_IWOTH
+from stat import S_ISDIR, S_ISVTX, S_IWGRP, S_IWOTH
 from typing import Final
 
 from nodes.keys.key_file import KeysError
@@ -44,9 +44,10 @@ def check_not_writable_by_others(path: Path, status: os.stat_result, owners: Col
             "check the allow-list for unknown keys, then change the owner"
         )
     if status.st_mode & _OTHERS_WRITE:
+        recursive = "-R " if S_ISDIR(status.st_mode) else ""  # its files have usually changed with it
         raise KeysUntrusted(
             f"{path} is writable by other users; check the allow-list for unknown keys, "
-            f"then run `chmod go-w {quote(str(path))}`"
+            f"then run `chmod {recursive}go-w {quote(str(path))}`"
         )
 
 

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 from shlex import quote
-from stat import S_IMODE, S_ISREG
+from stat import S_IMODE, S_ISDIR, S_ISREG
 from typing import Final
 
 from es.atomic_files import create_directory, replace_file
@@ -59,8 +59,9 @@ def check_private_permissions(path: Path, status: os.stat_result) -> None:
     if status.st_uid != os.geteuid() != 0:
         raise KeysError(f"{path} belongs to another user, who can read the secret")
     if S_IMODE(status.st_mode) & _OTHERS:
+        recursive = "-R " if S_ISDIR(status.st_mode) else ""  # its files have usually changed with it
         raise KeysError(
-            f"{path} is accessible to other users; run `chmod go= {quote(str(path))}`, "
+            f"{path} is accessible to other users; run `chmod {recursive}go= {quote(str(path))}`, "
             "and rotate the key if they may have read it"
         )
 

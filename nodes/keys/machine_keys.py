@@ -78,6 +78,8 @@ def replace_machine_keys(
 
     Return the revoked keys. If this is interrupted, calling it again completes the change.
     """
+    # An ignored key would not be revoked, and would work again once its permissions are repaired.
+    old_keys = AllowList.load_trusted(directory).all()
     obsolete = recorded_fingerprints(directory, machine) | set(also_revoke)
     for key in public_keys:
         other_fingerprints = allow_key(directory, key)
@@ -86,7 +88,7 @@ def replace_machine_keys(
             obsolete.update(other_fingerprints)
     obsolete -= {key.fingerprint for key in public_keys}
 
-    revoked_keys = [key for key in AllowList(directory).all() if key.fingerprint in obsolete]
+    revoked_keys = [key for key in old_keys if key.fingerprint in obsolete]
     for key in revoked_keys:
         revoke_keys(directory, key.principal, key.fingerprint)
     record = {key.fingerprint: str(key.principal) for key in public_keys}

@@ -81,6 +81,7 @@ class ServerStatus:
             "configuration_digests": self._configuration_digests,
             "key_digests": self._authenticator.key_digests,
             "allowed_keys": self._authenticator.allowed_process_keys,
+            "key_problems": self._authenticator.key_problems,
             "disk": disk_status(server.data),
             **({} if self._peer_links is None else self._peer_links.status(read_clock())),
             **self._frontend.status(),

@@ -227,6 +227,7 @@ class WitnessProcess(Collector):
             "configuration_digests": process_digests(self._config),
             "key_digests": self._authenticator.key_digests,
             "allowed_keys": self._authenticator.allowed_process_keys,
+            "key_problems": self._authenticator.key_problems,
             "disk": disk_status(self._config.witness.data),
         }
 

@@ -102,6 +102,11 @@ class Authenticator:
         """See `AllowList.process_keys`. None if security is disabled."""
         return self.security.allow_list.process_keys() if isinstance(self.security, CurveSecurity) else None
 
+    @property
+    def key_problems(self) -> tuple[str, ...]:
+        """See `AllowList.problems`. Only the first few, because every file may have the same problem."""
+        return self.security.allow_list.problems[:3] if isinstance(self.security, CurveSecurity) else ()
+
     def limits_of(self, listener_name: str) -> ConnectionLimits:
         """Return the connection limits of the named listener."""
         return self._limits_by_listener.get(listener_name) or default_limits(listener_name)

@@ -23,7 +23,8 @@ from nodes.config.cluster import (
     single_host_config,
 )
 from nodes.config.file import render_toml
-from nodes.keys.key_management import create_missing_keys, make_keys, principals_without_allowed_key, rotate_keys
+from nodes.keys.allow_list import AllowList
+from nodes.keys.key_management import create_missing_keys, make_keys, rotate_keys
 from nodes.keys.principals import Principal
 from nodes.keys.secret_keys import has_secret
 from ops.config.directory import config_in_force, config_path, is_cluster_directory
@@ -150,7 +151,8 @@ def create_and_allow_keys(directory: Path, people: Collection[Principal]) -> Non
     A person who was removed earlier gets a new key, and the old one stays revoked. Raises KeysError or OSError.
     """
     create_missing_keys(directory, people)
-    for person in principals_without_allowed_key(directory, people):
+    allow_list = AllowList.load_trusted(directory)
+    for person in (person for person in people if allow_list.newest(person) is None):
         if has_secret(directory, person):
             rotate_keys(directory, person, keep_old=False)
         else:

@@ -309,18 +309,16 @@ def group_faculties_into_processes(
 
 def _check_keys(config: ClusterConfig, directory: Path) -> None:
     """Raise `OperationError` if a process has no allowed key, since the cluster would never become ready."""
-    from nodes.keys.key_management import principals_without_allowed_key
+    from nodes.keys.allow_list import AllowList
 
-    revoked_principals = (
-        principals_without_allowed_key(config.keys, process_principals(config)) if config.security == CURVE else ()
-    )
-    if revoked_principals:
-        rotate = pasteable_command("keys rotate", [revoked_principals[0]], pasteable_option("--dir", directory))
-        raise OperationError(
-            f"no allowed key for {', '.join(map(str, revoked_principals))}: create one with "
-            f"`{rotate}`, or remove the process from aulario.toml",
-            REFUSED,
-        )
+    if config.security != CURVE:
+        return
+    allow_list = AllowList(config.keys)
+    if missing := [owner for owner in process_principals(config) if allow_list.newest(owner) is None]:
+        rotate = pasteable_command("keys rotate", [missing[0]], pasteable_option("--dir", directory))
+        remedy = f"create one with `{rotate}`, or remove the process from aulario.toml"
+        names = ", ".join(map(str, missing))
+        raise OperationError(f"no allowed key for {names}: {allow_list.explain_missing(missing, remedy)}", REFUSED)
 
 
 def process_cli_arguments(config: ClusterConfig, name: str) -> list[str]:

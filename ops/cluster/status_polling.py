@@ -214,6 +214,7 @@ def describe_process(answer: Plain) -> str:
 
 _COMMON_KEYS = (
     "key", "version", "configuration_digests", "key_digests", "allowed_keys", "disk", "settings", "unresolved_names",
+    "key_problems",
 )  # fmt: skip
 _SERVER_KEYS = (
     "pid", "role", "state", "active", "ready", "epoch", "seq", "commit", "in_sync", "waits_for", "state_digest",

@@ -12,7 +12,8 @@ import click
 
 from nodes.config.cluster import CURVE, ROOMS, ClusterConfig
 from nodes.config.web_interfaces import web_interfaces
-from nodes.keys.key_management import create_missing_keys, principals_without_allowed_key
+from nodes.keys.allow_list import AllowList
+from nodes.keys.key_management import create_missing_keys
 from nodes.keys.public_keys import allowed_directory, file_name
 from nodes.keys.secret_keys import load_secret
 from nodes.process.version import version
@@ -92,10 +93,16 @@ def finish(no_version_check: bool, principal: Principal, cluster: ClusterOptions
             ask_confirmation("Activate the cluster now?", yes=not sys.stdin.isatty())
         send_directory_change(config, FormatLevelRaised(NEWEST_LEVEL), principal, "activate the cluster")
     click.echo("The cluster was already activated." if was_active else "The cluster is activated.")
-    for owner in (
-        principals_without_allowed_key(config.keys, web_principals(config)) if config.security == CURVE else ()
-    ):
-        echo(f"note: to serve people on the machine of server {owner.name}, run this command there too", err=True)
+    if config.security == CURVE:
+        _note_missing_web_keys(config)
+
+
+def _note_missing_web_keys(config: ClusterConfig) -> None:
+    allow_list = AllowList(config.keys)
+    for owner in web_principals(config):
+        if allow_list.newest(owner) is None:
+            remedy = f"to serve people on the machine of server {owner.name}, run this command there too"
+            echo(f"note: {allow_list.explain_missing([owner], remedy)}", err=True)
 
 
 def _require_current_versions(config: ClusterConfig) -> None:

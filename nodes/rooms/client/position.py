@@ -48,7 +48,8 @@ def ask_position(config: ClusterConfig, deadline_s: float) -> Receipt:
             connection = sender.connection(principal)
             [answer] = connection.ask([new_question()], within_us, waits_for_servers=True)
             return position_in(answer, connection.copy_shortage)
-    raise NoPosition("there is no web, operator or faculty key here with which to ask the primary")
+    reason = "there is no web, operator or faculty key here with which to ask the primary"
+    raise NoPosition("; ".join((reason, *AllowList(config.keys).problems[:1])))
 
 
 def _principals_that_may_ask(config: ClusterConfig) -> Iterator[principals.Principal]:

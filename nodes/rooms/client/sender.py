@@ -214,9 +214,10 @@ class Sender:
     def _security_for_peers(self, role: Principal, peers: Sequence[Principal]) -> CurveSecurity | NoSecurity:
         security = self.security(role)
         if isinstance(security, CurveSecurity) and not any(map(security.allow_list.newest, peers)):
+            remedy = f"copy the files in keys/allowed of a server's machine to {allowed_directory(self.config.keys)}"
             raise PeerKeyMissing(
                 f"no key of {' or '.join(map(str, peers))} is allowed in {self.config.keys}, so the request was not "
-                f"sent; copy the files in keys/allowed of a server's machine to {allowed_directory(self.config.keys)}"
+                f"sent; {security.allow_list.explain_missing(peers, remedy)}"
             )
         return security
 

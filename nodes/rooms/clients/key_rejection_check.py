@@ -75,7 +75,7 @@ def probe_with_unknown_key(
     All ports are probed in parallel, and replies are collected for PATIENCE_US. The cluster must use CURVE security.
     """
     wait_for_addresses([server.requests, faculty.endpoint, config.witness.endpoint])
-    client = UnauthenticatedClient(AllowList(config.keys))
+    client = UnauthenticatedClient(AllowList.load_trusted(config.keys))
     server_principal = principals.server(server.name)
     probes: list[tuple[str, str, Callable[[SocketSecurity], Socket], list[bytes]]] = [
         (

@@ -19,7 +19,7 @@ _CONNECTION_SETTINGS: Final = ("security", "servers", "witness")
 
 
 def find_rejected_keys(cluster: Observations) -> Iterator[DetectedCause]:
-    """Yield a cause for each machine that uses a revoked key, and for each that has not allowed a new key yet."""
+    """Yield a cause for each machine that uses a revoked key, ignores key files, or has not allowed a new key."""
     # The observer's files stand in for processes of its machine that are stopped, or too old to report their keys.
     reports = [(cluster.observer["machine"], cluster.observer)]
     reports += [(cluster.machine_of[label], process) for label, process in cluster.processes.items()]
@@ -62,6 +62,12 @@ def find_rejected_keys(cluster: Observations) -> Iterator[DetectedCause]:
             step = Text("rotate_key", principal=labels[0].replace("-", ":", 1), option=option)
         yield DetectedCause(problem, machine, [step], explained_processes=[ALLOW_LISTS, *cluster.processes_on(machine)])
 
+    for machine, reason in _key_problems_by_machine(cluster).items():
+        # Those keys are probably among the ignored ones, so allowing them again would not help.
+        labels = list(unknown_by_machine.pop(machine, ()))
+        problem, step = Text("keys_ignored", machine=machine), Text("repair_keys", reason=reason)
+        yield DetectedCause(problem, machine, [step], [ALLOW_LISTS, *labels], is_warning=not labels)
+
     for rejecting_machine, keys in unknown_by_machine.items():
         # A key that any machine has revoked must not be allowed on another.
         for machine, labels in cluster.group_by_machine(keys.keys() - replaced - revoked).items():
@@ -70,6 +76,15 @@ def find_rejected_keys(cluster: Observations) -> Iterator[DetectedCause]:
             is_warning = rejecting_machine is None  # the observer is no machine of the cluster
             explains = [] if is_warning else [ALLOW_LISTS, *labels]
             yield DetectedCause(problem, rejecting_machine, [step], explains, is_warning=is_warning)
+
+
+def _key_problems_by_machine(cluster: Observations) -> dict[str, str]:
+    """Return each machine's first problem. Only processes count, because another user may distrust their keys."""
+    problems: dict[str, str] = {}
+    for label, process in cluster.processes.items():
+        if process.get("key_problems"):
+            problems.setdefault(cluster.machine_of[label], process["key_problems"][0])
+    return problems
 
 
 def find_edited_settings(cluster: Observations) -> Iterator[DetectedCause]:

@@ -37,7 +37,8 @@ def machine_principals(machine: ClusterMachine, config: ClusterConfig) -> list[P
 
 
 def copy_public_keys(keys: Path, target: Path) -> None:
-    """Copy the parts of a key directory that are the same on every machine."""
+    """Copy the parts of a key directory that are the same on every machine. Raises KeysUntrusted."""
+    AllowList.load_trusted(keys)  # here the message names the original, and not a temporary copy
     create_directory(target, 0o700)
     for name in ("allowed", "revoked", "machines"):
         if (keys / name).exists():

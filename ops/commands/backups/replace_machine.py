@@ -149,7 +149,7 @@ def accept_machine(path: Path, directory: Path) -> None:
         if not (contents / REPLACEMENT_FILE).exists():
             raise OperationError(f"{path} is a machine's bundle; pass the .keys file that was written with it", USAGE)
         replacement = msgspec.json.decode((contents / REPLACEMENT_FILE).read_bytes(), type=Replacement)
-        new_keys = AllowList(contents).all()
+        new_keys = AllowList.load_trusted(contents).all()
 
     if replacement.cluster_id != config.cluster_id:
         raise OperationError(f"{path} is for cluster {replacement.cluster_id}, not {config.cluster_id}", REFUSED)

@@ -154,7 +154,7 @@ def test_changes_under_a_directory_writable_by_others_are_ignored_until_it_is_fi
     path.chmod(mode)  # allowing a key resets the mode of `allow_list`
     assert not allow_list.refresh()
     assert allow_list.all() == (key,)
-    assert (len(allow_list.problems), f"chmod go-w {path}" in allow_list.problems[0]) == (1, True)
+    assert (len(allow_list.problems), f"go-w {path}`" in allow_list.problems[0]) == (1, True)
     assert AllowList(directory).all() == (), "a new allow-list must trust no key"
     path.chmod(0o755)
     assert allow_list.refresh()

@@ -262,7 +262,7 @@ def test_key_changes_are_refused_in_a_directory_writable_by_others(config: Clust
         lambda: ensure_keys(config, [faculty(7)]),
     )
     for change in changes:
-        with pytest.raises(KeysError, match=r"allowed is writable by other users.* `chmod go-w "):
+        with pytest.raises(KeysError, match=r"allowed is writable by other users.* `chmod -R go-w "):
             change()
     assert files(config.keys) == files_before
 

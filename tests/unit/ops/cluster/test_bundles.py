@@ -209,6 +209,14 @@ def test_a_replacement_changes_exactly_the_lost_machines_keys_everywhere(home):
         assert allowed_in(home / name) == kept | set(secrets_in(home / "new").values())
 
 
+def test_a_replacement_is_refused_while_permissions_hide_a_key_to_revoke(home):
+    run(home, "replace-machine", "b", "--dir", "a")
+    for name, command in (("a", ["replace-machine", "b"]), ("witness", ["accept-machine", "b.keys"])):
+        [path] = (home / name).glob("keys/allowed/web-b.*")
+        path.chmod(0o664)
+        assert_refused(home, [*command, "--dir", name], f"{path} is writable by other users")
+
+
 def test_only_the_latest_keys_file_is_accepted(home):
     run(home, "replace-machine", "b", "--dir", "a")
     (home / "b.keys").rename(home / "first.keys")

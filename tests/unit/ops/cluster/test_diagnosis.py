@@ -201,6 +201,17 @@ def test_dead_web_interface_is_started_without_restarting_its_server():
     assert cause.next_step == "on a (10.0.0.11): start its systemd unit, or run `aulario web --dir cluster`"
 
 
+@pytest.mark.parametrize("is_key_missing", [False, True])
+def test_ignored_key_file_is_to_be_repaired_and_not_allowed_again(is_key_missing):
+    status, processes = recorded("healthy")
+    processes["witness"]["key_problems"] = ["the file is writable by other users"]
+    if is_key_missing:
+        del processes["witness"]["allowed_keys"]["server-b"]
+    [cause] = diagnose(status).causes
+    assert (cause.code, cause.machine, cause.warning) == ("keys_ignored", "witness", not is_key_missing)
+    assert cause.next_step.endswith("the file is writable by other users")
+
+
 def test_revoked_key_is_never_to_be_allowed():
     status, processes = recorded("replaced-machine-returns")
     assert "keys allow" not in repr(diagnose(status))

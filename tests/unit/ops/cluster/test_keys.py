@@ -16,12 +16,17 @@ import click
 import pytest
 from click.testing import CliRunner, Result
 
+from nodes.keys.file_permissions import KeysUntrusted
 from nodes.keys.public_keys import add_to_allow_list, new_keys, public_directory, public_key_file_name, save_public_key
 from nodes.keys.secret_keys import load_secret
+from nodes.rooms.client.position import NoPosition, ask_position
 from nodes.rooms.principals import faculty, principal, server
+from ops.chat.bootstrap import create_and_allow_keys
 from ops.cli import cli
 from ops.commands.terminal.exit_codes import run_and_exit
+from ops.config.directory import config_in_force
 from tests.unit.ops.command import REPOSITORY, json_lines
+from tests.unit.ops.command import aulario as run_command
 from tests.waiting import WITHIN_S
 
 pytestmark = pytest.mark.slow
@@ -249,7 +254,7 @@ def test_suggested_command_repairs_a_damaged_secret_key(cluster: Path) -> None:
 def test_group_writable_keys_directory_blocks_changes_and_is_reported(cluster: Path) -> None:
     directory = cluster / "keys"
     directory.chmod(0o770)
-    message = f"{directory} is writable by other users; check the allow-list for unknown keys, then run `chmod go-w"
+    message = f"{directory} is writable by other users; check the allow-list for unknown keys, then run `chmod -R go-w"
     commands: tuple[tuple[str | Path, ...], ...] = (
         ("new", "operator:ana"),
         ("rotate", "server:a"),
@@ -394,6 +399,56 @@ def test_up_refuses_to_start_with_a_revoked_faculty_key(cluster: Path) -> None:
     command = result.stderr.partition("`aulario ")[2].partition("`")[0]
     assert aulario(*shlex.split(command)).exit_code == 0
     assert aulario("keys", "list", "--dir", cluster).stdout.count("faculty:1 ") == 1
+
+
+@pytest.mark.parametrize("pattern", ["keys", "keys/allowed", "keys/allowed/faculty-1.*"])
+@pytest.mark.parametrize("command", [("up",), ("request", "--faculty", "1", "Sistemas", "1", "0")])
+def test_writable_key_gets_the_command_that_repairs_it(cluster: Path, pattern: str, command: tuple[str, ...]) -> None:
+    [path] = cluster.glob(pattern)
+    path.chmod(path.stat().st_mode | 0o020)
+    result = aulario(*command, "--dir", cluster)
+    error = result.stderr.partition("Error: ")[2]
+    assert result.exit_code != 0 and f"{path} is writable by other users" in error
+    assert "rotate" not in error and "copy" not in error
+    subprocess.run(shlex.split(error.split("`")[1]), check=True)
+    assert rows_by_principal(cluster)["faculty:1"]["allowed"]
+
+
+def test_up_names_a_damaged_public_key_and_how_to_replace_it(cluster: Path) -> None:
+    [path] = cluster.glob("keys/allowed/witness.*")
+    path.write_text("damaged")
+    error = aulario("up", "--dir", cluster).stderr
+    assert f"{path} is not a valid key file" in error and "keys rotate witness" in error
+
+
+def test_problem_of_another_key_does_not_explain_a_revoked_one(cluster: Path) -> None:
+    keys(cluster, "revoke", "faculty:1")
+    next(cluster.glob("keys/allowed/auditor-local.*")).chmod(0o664)
+    error = aulario("up", "--dir", cluster).stderr
+    assert "keys rotate faculty:1" in error and "writable" not in error
+
+
+def test_persons_writable_key_is_not_replaced(tmp_path: Path) -> None:
+    person = principal("operator:ana")
+    create_and_allow_keys(tmp_path, [person])
+    [path] = tmp_path.glob("allowed/*")
+    path.chmod(0o664)
+    with pytest.raises(KeysUntrusted):
+        create_and_allow_keys(tmp_path, [person])
+    assert list(tmp_path.glob("allowed/*")) == [path]
+
+
+def test_question_for_the_primarys_position_names_writable_keys(cluster: Path) -> None:
+    (cluster / "keys").chmod(0o770)
+    with pytest.raises(NoPosition, match="keys is writable by other users"):
+        ask_position(config_in_force(cluster), deadline_s=0)
+
+
+def test_backup_warns_that_writable_keys_cannot_verify_checkpoints(cluster: Path) -> None:
+    (cluster / "keys").chmod(0o770)
+    result = run_command("backup", cluster / "backup", "--dir", cluster)
+    assert result.returncode == 0
+    assert f"may lack signed checkpoints: {cluster / 'keys'} is writable" in result.stderr
 
 
 def test_request_to_a_faculty_with_a_revoked_key_is_not_sent(cluster: Path) -> None:
