@@ -11,6 +11,7 @@ from ops.lists.files.diagnostics import Diagnostics
 from ops.lists.files.tables import Row
 from ops.lists.list_options import ListOptions
 from ops.lists.request_rows import CLASSROOMS, DATES, LABS, WEEKS
+from ops.lists.tables.cells import parse_whole_number
 from ops.lists.tables.columns import cell_at
 from ops.lists.tables.row_cleanup import with_cell
 from ops.lists.tables.table_detection import DetectedTable
@@ -20,6 +21,9 @@ from projections.rooms.domain.term_calendar import TermCalendar
 
 ALLOCATION_TITLES: Final = ("transaction_id", "classrooms", "labs", "mobile")
 TIMETABLE_TITLES: Final = frozenset(("Shown as", "Se muestra como"))
+
+_EXCEPTIONS: Final = re.compile(r"(?:except|excepto|salvo) ")
+_SEVERAL_PERIODS: Final = re.compile(r" (?:and|y) ")
 
 
 def is_export(table: DetectedTable) -> bool:
@@ -40,17 +44,28 @@ def without_dates_of_other_terms(table: DetectedTable, options: ListOptions) -> 
     term_index = next((index for index, column in enumerate(table.columns) if column.title == "term"), None)
     calendar = options.details.calendar
     dates = RowDates(table, options.first_day, calendar)
+    notes = Diagnostics(table.notes)
     rows = []
     for row in table.rows:
         # A timetable does not name its term.
         is_own = options.is_own_export if term_index is None else cell_at(row, term_index) == options.term
-        weeks = "" if is_own else cell_at(row, weeks_index) or _weeks_of_dates(row, dates, calendar)
-        if weeks:
+        text = table.cell(row, DATES)
+        weeks = cell_at(row, weeks_index) or _weeks_of_dates(row, dates, calendar)
+        if not is_own and (weeks or _EXCEPTIONS.match(text)) and not _may_have_moved(table, row):
+            # A gap in the dates may be a cancelled meeting, or a weekday that ends earlier than the others.
+            if "," not in weeks and (_EXCEPTIONS.match(text) or _SEVERAL_PERIODS.search(text)):
+                notes.add("other_term_dates", rows=[row])
             row = with_cell(row, weeks_index, weeks)
             for index in date_indexes:
                 row = with_cell(row, index, "")
         rows.append(row)
-    return replace(table, rows=rows)
+    return replace(table, rows=rows, notes=notes.all())
+
+
+def _may_have_moved(table: DetectedTable, row: Row) -> bool:
+    """Return whether a row's dates may name a room for each period. Its number of rooms is then unknown."""
+    room_count = sum(parse_whole_number(table.cell(row, field)) or 0 for field in (CLASSROOMS, LABS))
+    return room_count > 1 and ";" in table.cell(row, DATES)
 
 
 def _weeks_of_dates(row: Row, dates: RowDates, calendar: TermCalendar | None) -> str:

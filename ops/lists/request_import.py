@@ -122,7 +122,13 @@ class RequestImport:
                 skipped_rows += [as_skipped[each]._replace(former_keys=request.former_keys) for each in positions]
             else:
                 requests.append(request)
-        return replace(self, requests=requests, skipped_rows=sorted(skipped_rows, key=lambda each: each.row.line))
+        ids = {request.transaction_id for request in requests}
+        return replace(
+            self,
+            requests=requests,
+            skipped_rows=sorted(skipped_rows, key=lambda each: each.row.line),
+            combined_listings=[group for group in self.combined_listings if group.request.transaction_id in ids],
+        )
 
     def without_named_rooms(self) -> RequestImport:
         """Return the import in which only the sections that were booked by room are divided by room."""

@@ -42,7 +42,7 @@ def outcome_in_words(preview: ListPreview, translate: Translations) -> str:
         sentences.append(translate("plan.stay_cancelled", count=cancelled_count))
     if refused_count:
         sentences.append(translate("plan.refused_changes", count=refused_count))
-    if not sentences:
+    if total and not sentences:
         sentences.append(translate("plan.all_assigned", count=total))
     if preview.crowded_count:  # moves concern the whole term, so this count includes other lists
         sentences.append(translate("plan.crowded", count=preview.crowded_count))

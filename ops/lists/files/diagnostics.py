@@ -35,15 +35,6 @@ TERMINAL_TEMPLATES: Final[Mapping[str, str]] = {
     "widened_dates": (
         "the section's rows have different weeks or dates, so it is booked for all their weeks; use --apart"
     ),
-    "weeks_contradict_dates": (
-        "the weeks {a} and the dates {b} have no meeting in common: correct either, or pass --week-numbers if the "
-        "weeks are not those of the term"
-    ),
-    "doubtful_weeks": (
-        "column {a} has weeks ({b}) that may not be those of the term, so its new and changed rows are left out, and "
-        "nothing is released: pass --week-numbers with term, calendar, or a date in week 1"
-    ),
-    "unclear_week_numbers": "the weeks may not be those of the term: pass --week-numbers",
     "weeks_need_first_day": "the weeks {a} need the dates of the term, or its first day (--from)",
     "unused_calendar_weeks": (
         "column {a} has calendar weeks, but is not used, because the earlier list did not use it: "
@@ -85,7 +76,8 @@ WARNINGS: Final = frozenset((
     "parallel_rows", "room_differs", "extra_cells", "far_cells", "other_sheet_row", "unused_days",
     "nameless_meeting", "bad_account", "many_accounts", "accounts_need_upgrade", "week_counts", "unused_labs",
     "outside_domain", "unused_column", "kept_skip", "su_is_sunday", "compact_start", "doubtful_weeks",
-    "unused_calendar_weeks", "one_day_range", "unread_days", "unread_dates",
+    "unused_calendar_weeks", "one_day_range", "unread_days", "unread_dates", "split_calendar_weeks",
+    "other_term_dates",
 ))  # fmt: skip
 """The notes that are shown above a preview, because they often mean that the file was not read as intended."""
 

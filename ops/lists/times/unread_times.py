@@ -40,6 +40,12 @@ _SUBMISSION_WORDS: Final = word_set(
     "solicitacao pedido carimbo eingang eingereicht antrag antragsdatum erstellt zeitstempel demande soumis "
     "horodateur richiesta invio"
 )
+_PERSON_WORDS: Final = word_set("by name contact requester person por nombre contacto solicitante responsable")
+"""A name such as Domingo is no weekday."""
+
+_SLOT_CODES: Final = re.compile(r"(?:[2-7]{1,6}[MTN]\d{1,6}[ ,;]*)+")
+"""Brazilian codes such as `24M12`: the days, the shift and the periods."""
+
 _DAY_PAIRS: Final = ("MW", "MF", "WF", "TR")
 _WORD: Final = re.compile(r"[^\W_]+")
 _PERIODS: Final = re.compile(
@@ -65,7 +71,8 @@ def find_unread_times(
     for index in table.unused_column_indexes():
         has_role = index in (*day_indexes, *weekday_indexes, *date_indexes)
         is_dismissed = options.columns is not None or table.fixed_roles.get(index) in (IGNORED, UNUSED_OR_STATUS)
-        if is_dismissed and not has_role:
+        names_people = not _PERSON_WORDS.isdisjoint(words_in(table.columns[index].title))
+        if (is_dismissed or names_people) and not has_role:
             continue
         cells = [cell for cell in islice(table.distinct_cells(index), _SAMPLE_CELLS) if not means_no_time(cell)]
         if index in weekday_indexes and not all(map(means_no, cells)):
@@ -95,7 +102,9 @@ def _suggests_submission(title: str) -> bool:
 
 def _are_weekdays(cells: Sequence[str], *, has_day_title: bool) -> bool:
     """Return whether most cells are weekdays, alone or with periods: `MWF`, `M W F 9`, `M1` or `MWF 0900 0950`."""
-    texts = [" ".join(_WORD.findall(_PERIODS.sub(" ", cell))) for cell in cells]
+    if 2 * sum(bool(_SLOT_CODES.fullmatch(cell)) for cell in cells) > len(cells):
+        return True
+    texts = list(map(_without_periods, cells))
     # Other languages are slow to load, and have a weekday for almost any short code.
     days = [text for text in texts if may_be_weekdays(text, built_in_only=not has_day_title)]
     if has_day_title:
@@ -107,6 +116,13 @@ def _are_weekdays(cells: Sequence[str], *, has_day_title: bool) -> bool:
     # A few capitals are more often codes for something else, such as the shifts `M` and `T`, or the sizes `S M L`.
     has_periods = any(map(mentions_time, cells))
     return len(set(days)) > (2 if has_periods else 3)
+
+
+def _without_periods(cell: str) -> str:
+    words = _WORD.findall(_PERIODS.sub(" ", cell))
+    # A day's name may be followed by a word for the period, as in `Mon P1`, `Mo 1. DS` or `lunes mañana`.
+    has_label = len(words) == 2 and len(words[0]) > (1 if mentions_time(cell) else 2)
+    return words[0] if has_label else " ".join(words)
 
 
 def _find_dates_in_term(table: DetectedTable, indexes: Sequence[int], calendar: TermCalendar) -> Iterator[Diagnostic]:

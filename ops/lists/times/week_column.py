@@ -14,9 +14,9 @@ from typing import Final, NamedTuple
 from ops.lists.files.diagnostics import Diagnostic
 from ops.lists.files.tables import Row
 from ops.lists.list_options import ListOptions
-from ops.lists.request_rows import WEEKS
-from ops.lists.tables.cells import is_placeholder
-from ops.lists.tables.columns import IGNORED, column_cells, truncate_for_message
+from ops.lists.request_rows import SECTIONS, WEEKS
+from ops.lists.tables.cells import is_placeholder, words_in
+from ops.lists.tables.columns import FROM, IGNORED, UNTIL, column_cells, field_for_title, truncate_for_message
 from ops.lists.tables.table_detection import DetectedTable
 from ops.lists.times.week_numbering import CALENDAR_WEEKS, TERM_WEEKS
 from ops.lists.times.week_parser import WeekNumbers, find_week_numbers, names_calendar_weeks, parse_week_numbers
@@ -43,21 +43,32 @@ def detect_calendar_weeks(table: DetectedTable, options: ListOptions) -> Detecte
     """Give the role `weeks` to a column of calendar weeks, if no other column has it."""
     if table.column_indexes(WEEKS):
         return table
-    for index in table.column_indexes(IGNORED):
-        if index in table.chosen_indexes or not _holds_calendar_weeks(table, index):
-            continue
-        if index in table.fixed_roles:  # an earlier release left it unused, and that answer was kept
-            return table.with_note(Diagnostic("unused_calendar_weeks", (table.title(index),)))
-        if options.first_day is None and options.week_numbers != TERM_WEEKS:
-            return table.with_note(Diagnostic("dates", (table.title(index),)))
-        return table.with_field(index, WEEKS)
-    return table
+    unchosen = [index for index in table.column_indexes(IGNORED) if index not in table.chosen_indexes]
+    indexes = [index for index in unchosen if _holds_calendar_weeks(table, index)]
+    if not indexes:
+        return table
+    index = indexes[0]
+    title = table.title(index)
+    if any(field_for_title(word, SECTIONS) in (FROM, UNTIL) for word in words_in(title)) or indexes[1:]:
+        return table.with_note(Diagnostic("split_calendar_weeks", (", ".join(map(table.title, indexes)),)))
+    if _may_be_coursework(table, index):
+        return table.with_note(Diagnostic("week_counts", (title,)))
+    if index in table.fixed_roles:  # an earlier release left it unused, and that answer was kept
+        return table.with_note(Diagnostic("unused_calendar_weeks", (title,)))
+    if options.first_day is None and options.week_numbers != TERM_WEEKS:
+        return table.with_note(Diagnostic("dates", (title,)))
+    return table.with_field(index, WEEKS)
+
+
+def _may_be_coursework(table: DetectedTable, index: int) -> bool:
+    """`CW` also stands for the share of coursework in a grade, such as 40 or 50."""
+    are_shares = all(cell.isdecimal() and int(cell) % 5 == 0 for cell in table.distinct_cells(index))
+    return are_shares and "cw" in words_in(table.columns[index].title)
 
 
 def _holds_calendar_weeks(table: DetectedTable, index: int) -> bool:
     if names_calendar_weeks(table.columns[index].title):
         cells = table.distinct_cells(index)
-        # `CW` also stands for coursework, whose share may be 0 or 100.
         has_other_numbers = any(cell.isdigit() and not find_week_numbers(cell) for cell in cells)
         return not has_other_numbers and 2 * sum(bool(find_week_numbers(cell)) for cell in cells) > len(cells)
     first_cell = next((cell for cell in column_cells(table.rows, index) if not is_placeholder(cell)), "")
@@ -128,7 +139,7 @@ class WeekColumn:
         if parsed.needs_calendar and numbering != CALENDAR_WEEKS:
             if self.doubt is not None:
                 raise TimeParseError("unclear_week_numbers")
-            raise TimeParseError("no_weeks", cell)
+            raise TimeParseError("needs_calendar_weeks", cell)
         if numbering == TERM_WEEKS:
             return ListedWeeks(parsed.numbers)
         calendar = self.calendar

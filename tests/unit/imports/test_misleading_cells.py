@@ -109,6 +109,10 @@ def unread(title, *cells, **options):
         ("Mtg Days", ["M"]),
         ("Info", ["MWF", "TR", "TBA"]),
         ("Info", ["MW"]),
+        ("Period", ["Mon P1", "Tue P3"]),
+        ("Belegung", ["Mo 1. DS", "Di 2. DS"]),
+        ("Turno", ["Lunes mañana"]),
+        ("Info", ["2M12", "35T34"]),
         ("Info", ["Tu 3"]),
         ("Info", ["M W F 9", "T R 3"]),
         ("Info", ["MWF 0900 0950", "TR 1000 1120"]),
@@ -139,6 +143,7 @@ def test_unused_dates_in_the_term_are_a_sign_of_unread_times(title, cell):
     ("title", "cells"),
     [
         ("Shift", ["M", "T"]),
+        ("Requested by", ["Domingo"]),
         ("Degree", ["MA", "MS"]),
         ("Size", ["S", "M", "L"]),
         ("Level", ["L1", "L2", "M1"]),

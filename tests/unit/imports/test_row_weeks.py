@@ -124,8 +124,18 @@ def test_sunday_in_a_term_that_begins_on_sunday_cannot_use_calendar_weeks():
     )
 
 
-def test_shares_of_coursework_are_not_calendar_weeks():
-    assert days(read("Course;Hours;CW\nArt;Mo 8-10;40\nLaw;Mo 8-10;100\n"))["Art"] == in_weeks(range(1, 16))
+@pytest.mark.parametrize(
+    ("titles", "cells", "codes"),
+    [
+        ("CW", "40", ["week_counts"]),
+        ("CW", "100", []),
+        ("KW von;KW bis", "38;44", ["split_calendar_weeks"]),
+        ("Start KW", "38", ["split_calendar_weeks"]),
+    ],
+)
+def test_number_that_may_not_be_the_only_week_cuts_no_class(titles, cells, codes):
+    parsed_file = read(f"Course;Students;Hours;{titles}\nArt;20;Mo 8-10;{cells}\n")
+    assert (days(parsed_file)["Art"], notes(parsed_file)) == (in_weeks(range(1, 16)), codes)
 
 
 def test_kept_answer_that_leaves_calendar_weeks_unused_gets_a_warning():

@@ -409,7 +409,7 @@ def _print_preview(
         echo(_SAY("imports.whole_week"))
     if preview is not None:
         print_section_list_changes(report, preview)
-        if parsed_file.has_hours:
+        if parsed_file.has_hours and parsed_file.requests:
             print_room_plan(report, preview)
     print_combined_sections(report.newly_combined_classes)
     print_import_suggestions(parsed_file, offers_rooms=not options.keep_rooms and report.would_keeping_rooms_matter)

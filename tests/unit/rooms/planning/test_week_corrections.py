@@ -119,6 +119,18 @@ def test_export_of_another_term_keeps_its_weeks(office):
     assert {course: weeks(office, course) for course in expected} == expected
 
 
+def test_export_of_another_term_reports_what_its_weeks_cannot_say(office):
+    office.send("Art,1,20,Mo 8-10,\nLaw,1,20,Tu 8-10,1-7\n", header=WEEKLY)
+    office.cancel("Art", day(3))
+    office.run("room", "move", "Small", "Large", "--on", day(3, "Tu"), "--reason", "repairs")
+    office.run("term", "open", "Next", "--rooms", "rooms.csv", "--yes")
+    office.run("term", "dates", "Next", "2036-09-01", "2036-11-07")
+    export = run_command("allocations", "--term", TERM, "-o", "csv").stdout
+    outcome = send(export, "--term", "Next", "--show-all", "-o", "json")
+    assert {row["line"]: row["change"] for row in outcome.rows} == {2: "new", 3: "unclear"}
+    assert "line 2: the dates are those of another term" in outcome.stderr
+
+
 def test_unattended_import_books_no_new_row_for_the_whole_week_beside_weekdays(office):
     text = "Course,Students,Mtg Days,Mtg Beg\nArt,20,MWF,900\n"
     seq = office.campus.history.seq
