@@ -3,7 +3,7 @@
 import ssl
 import threading
 import time
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
@@ -19,6 +19,16 @@ LATE_S = 1.5
 
 class Relay(BaseHTTPRequestHandler):
     """A proxy in front of the API. `server.faults` has what happens to the next calls, instead of a response."""
+
+    def handle(self):
+        # With TLS, the first read starts the handshake.
+        if not self.server.is_stopping.wait(self.server.handshake_s):
+            with suppress(ConnectionError, ssl.SSLEOFError):  # the client did not wait
+                super().handle()
+
+    def end_headers(self):
+        self.server.connection_headers.append(self.headers["Connection"])
+        super().end_headers()
 
     def do_GET(self):
         self.server.gets.append((self.path, self.headers["Authorization"]))
@@ -67,11 +77,14 @@ def start_relay(api):
         server = resources.enter_context(ThreadingHTTPServer(("127.0.0.1", 0), Relay))
         server.api, server.faults, server.paths = api, list(faults), []
         server.gets, server.ready_status, server.forwards_health_checks = [], 200, True
+        server.handshake_s, server.connection_headers = 0, []
+        server.is_stopping = threading.Event()
         server.url = f"{'https' if tls else 'http'}://127.0.0.1:{server.server_port}"
         if tls:
-            server.socket = tls.wrap_socket(server.socket, server_side=True)
+            server.socket = tls.wrap_socket(server.socket, server_side=True, do_handshake_on_connect=False)
         threading.Thread(target=server.serve_forever, args=(0.01,)).start()
         resources.callback(server.shutdown)
+        resources.callback(server.is_stopping.set)
         return server
 
     with ExitStack() as resources:

@@ -1,12 +1,14 @@
 """The manual's nginx files repeat a booking early, and keep every other slow call on its machine."""
 
+from concurrent.futures import ThreadPoolExecutor
+
 import httpx2
 import pytest
 
 import aulario
 from ops.lab.scratch_directory import find_free_base_port
 from ops.web.api.writing import section_import_endpoint
-from tests.api.relays import server_context
+from tests.api.relays import LATE_S, server_context
 from tests.api.relays import start_relay as start_relay
 from tests.api.relays import token as token
 from tests.api.writing import writer as writer
@@ -26,8 +28,14 @@ def relays(start_relay, tmp_path):
     return start_relay(tls=tls), start_relay(tls=tls)
 
 
+@pytest.fixture
+def overrides():
+    """Further replacements in the nginx file, for a test to parametrize."""
+    return {}
+
+
 @pytest.fixture(params=FILES)
-def url(request, relays, tmp_path):
+def url(request, relays, overrides, tmp_path):
     """Yield the address of an nginx in front of the relays. It never forgets that a machine has failed."""
     port = find_free_base_port(1)
     first, second = (f"127.0.0.1:{relay.server_port}" for relay in relays)
@@ -35,6 +43,7 @@ def url(request, relays, tmp_path):
         "fail_timeout=1s": "fail_timeout=1h",
         "listen 443": f"listen 127.0.0.1:{port}",
         "/etc/nginx": str(tmp_path),
+        **overrides,
     }
     if request.param == "front.conf":
         replacements |= {"a.example.edu:8443": first, "b.example.edu:8443": second}
@@ -106,13 +115,47 @@ def test_unanswered_booking_form_moves(http, relays, path):
 
 
 @pytest.mark.parametrize("other_fault", ["hang", "lose response", 503])
-def test_slow_booking_gets_a_last_attempt_with_the_normal_timeout(api, http, relays, token, term, other_fault):
+def test_slow_booking_gets_a_second_attempt_with_the_normal_timeout(api, http, relays, token, term, other_fault):
     first, second = relays
     first.faults = ["hang", "late"]
     second.faults = [other_fault]
     assert book(http, term, term).json()["status"] == "ACCEPTED"
     with aulario.connect(api.url, token=token) as client:
         assert [booking.id for booking in client.bookings(term=term)] == [term]
+
+
+@pytest.mark.parametrize("overrides", [{"max_conns=16": "max_conns=1", "connect_timeout 5s": "connect_timeout 1h"}])
+def test_rush_does_not_wait_for_a_lost_machine(http, relays, term):
+    first, second = relays
+    first.handshake_s = 3_600
+    second.faults = ["late"]  # so that the other bookings exceed max_conns
+    with ThreadPoolExecutor(3) as pool:
+        responses = list(pool.map(lambda number: book(http, term, f"{term}-{number}"), range(3)))
+    assert [response.json()["status"] for response in responses] == ["ACCEPTED"] * 3
+
+
+def test_busy_machine_gets_a_last_attempt_and_keeps_other_requests(http, relays, term):
+    first, second = relays
+    first.handshake_s = LATE_S
+    second.faults = [503, 503, 503]
+    assert book(http, term, term).json()["status"] == "ACCEPTED"
+    first.handshake_s = 0
+    http.get("/hoy")
+    assert [path for path, _ in first.gets] == ["/hoy"]
+
+
+def test_every_request_closes_its_connection(url, http, relays, token, tmp_path, term):
+    """A newer nginx would reuse an open connection, to which the connect timeout does not apply."""
+    for path in ("/hoy", "/horario", "/calendario/code.ics", "/api/rooms", "/readyz"):
+        http.get(path)
+    first, second = relays
+    first.faults, second.faults = [503, 503], [503, 503]
+    http.delete(book(http, term, term).url)
+    import_rows(url, token, tmp_path, term)
+    assert {*first.connection_headers, *second.connection_headers} == {"close"}
+
+    http.get("/vivo", headers={"Connection": "keep-alive, Upgrade", "Upgrade": "websocket"})
+    assert "upgrade, close" in first.connection_headers + second.connection_headers
 
 
 def test_slow_release_is_not_repeated(api, http, relays, token, term):
@@ -127,6 +170,6 @@ def test_slow_release_is_not_repeated(api, http, relays, token, term):
 
 def test_client_gets_the_interfaces_own_503_if_no_machine_can_book(http, relays, term):
     for relay in relays:
-        relay.faults = [503, 503]
+        relay.faults = [503, 503, 503]
     response = book(http, term, term)
     assert (response.status_code, response.text) == (503, http.headers["Authorization"])  # the relay's body
