@@ -223,9 +223,10 @@ groups:
   - name: aulario-outages
     interval: 2s
     rules:
-      # Unix time at which any web interface was last known to be current. The rule keeps its previous value, because a
-      # restarted interface knows only the time of the last event, which may be days ago. Without a previous value it
-      # starts at the present, because a healthy interface may not have been scraped yet.
+      # Unix time at which any web interface was last known to be current. The rule keeps its previous value while an
+      # interface is a target, because a stopped one reports nothing, and a restarted one knows only the time of the
+      # last event, which may be days ago. Without a previous value it starts at the present, because a healthy
+      # interface may not have been scraped yet.
       - record: cluster:aulario_web_confirmed_timestamp_seconds:max
         expr: |
           max by (cluster) (
@@ -233,19 +234,24 @@ groups:
             or last_over_time(cluster:aulario_web_confirmed_timestamp_seconds:max[5m])
             or max by (cluster) (timestamp(aulario_web_unconfirmed_seconds))
           )
-          and on (cluster) aulario_web_unconfirmed_seconds
+          and on (cluster) (aulario_web_unconfirmed_seconds or up{job="aulario-web"})
 
       # How long no web interface has been current, as of their last scrapes. Idle interfaces ask the primary every two
       # seconds, so less than three count as 0.
       - record: cluster:aulario_web_outage_seconds:current
         expr: |
-          min by (cluster) (
-            (
-              timestamp(aulario_web_unconfirmed_seconds)
-                - on (cluster) group_left () cluster:aulario_web_confirmed_timestamp_seconds:max
-              # An interface's own value is lower if its scrape was stored after the rule above had run.
-              < aulario_web_unconfirmed_seconds or aulario_web_unconfirmed_seconds
-            ) unless on (cluster, instance) up == 0
+          (
+            min by (cluster) (
+              (
+                timestamp(aulario_web_unconfirmed_seconds)
+                  - on (cluster) group_left () cluster:aulario_web_confirmed_timestamp_seconds:max
+                # An interface's own value is lower if its scrape was stored after the rule above had run.
+                < aulario_web_unconfirmed_seconds or aulario_web_unconfirmed_seconds
+              ) unless on (cluster, instance) up == 0
+            )
+            # No interface reports, because each one is stopped, unreachable or still reading the log.
+            or min by (cluster) (timestamp(up{job="aulario-web"})) - cluster:aulario_web_confirmed_timestamp_seconds:max
+              unless on (cluster) (aulario_web_ready == 1 unless on (cluster, instance) up == 0)
           ) >= 3 and cluster:aulario_web_confirmed_timestamp_seconds:max
           or 0 * cluster:aulario_web_confirmed_timestamp_seconds:max
 

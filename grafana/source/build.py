@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Sequence
-from itertools import count
+import tomllib
+from collections.abc import Mapping, Sequence
+from pathlib import Path
 from typing import Any, Final
 
 from grafana_foundation_sdk.builders import common, dashboard, prometheus, stat, statetimeline, table, timeseries
@@ -52,6 +53,8 @@ CRITICAL_ALERTS: Final = f"max by (cluster, alertname) (max_over_time({firing('c
 
 ESTIMATE_NOTE: Final = "An estimate: it omits what a process counted before its first scrape."
 
+IDS_FILE: Final = Path(__file__).with_name("panel_ids.toml")
+
 _TILES: Final = (Kind.STAT, Kind.STATS, Kind.NAMES)
 
 
@@ -88,13 +91,14 @@ def to_json(board: Board) -> str:
 
 
 def _add_panels(built: dashboard.Dashboard, board: Board) -> None:
-    ids = count(1)
-    panels, top = _lay_out(board.overview, 0, ids)
+    ids = tomllib.loads(IDS_FILE.read_text(encoding="utf-8"))[board.uid]
+    panels, top = _lay_out(board.overview, 0, ids["panels"])
     for panel in panels:
         built.with_panel(panel)
     for row in board.rows:
-        heading = dashboard.Row(row.title).id(next(ids)).grid_pos(model.GridPos(h=1, w=GRID_WIDTH, x=0, y=top))
-        panels, bottom = _lay_out(row.panels, top + 1, ids)
+        heading = dashboard.Row(row.title).id(_find_id(ids["rows"], row.title))
+        heading.grid_pos(model.GridPos(h=1, w=GRID_WIDTH, x=0, y=top))
+        panels, bottom = _lay_out(row.panels, top + 1, ids["panels"])
         if row.collapsed:
             # A collapsed row contains its panels, and takes only the height of its heading.
             for panel in panels:
@@ -108,7 +112,13 @@ def _add_panels(built: dashboard.Dashboard, board: Board) -> None:
             top = bottom
 
 
-def _lay_out(panels: Sequence[Panel], top: int, ids: Iterator[int]) -> tuple[list[Builder[model.Panel]], int]:
+def _find_id(ids: Mapping[str, int], title: str) -> int:
+    if title not in ids:
+        raise LookupError(f'"{title}" has no id; add it to {IDS_FILE}')
+    return ids[title]
+
+
+def _lay_out(panels: Sequence[Panel], top: int, ids: Mapping[str, int]) -> tuple[list[Builder[model.Panel]], int]:
     """Place panels from left to right, starting at `top`. Return their builders and the bottom of the last line."""
     builders = []
     left, bottom = 0, top
@@ -116,8 +126,8 @@ def _lay_out(panels: Sequence[Panel], top: int, ids: Iterator[int]) -> tuple[lis
         if left + panel.width > GRID_WIDTH:
             left, top = 0, bottom
         height = TILE_HEIGHT if panel.kind in _TILES else panel.height
-        builder = _BUILDERS.get(panel.kind, _time_series)(panel)
-        builders.append(builder.id(next(ids)).grid_pos(model.GridPos(h=height, w=panel.width, x=left, y=top)))
+        builder = _BUILDERS.get(panel.kind, _time_series)(panel).id(_find_id(ids, panel.title))
+        builders.append(builder.grid_pos(model.GridPos(h=height, w=panel.width, x=left, y=top)))
         left += panel.width
         bottom = max(bottom, top + height)
     return builders, bottom

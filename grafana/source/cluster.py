@@ -122,6 +122,11 @@ def _by_process(title: str, description: str, unit: str, expr: str, *limits: Lim
 _IN_RANGE: Final = f"({_failover_times('$__range')} > time() - $__range_s)"
 _WEB_STATE: Final = f"cluster_instance:aulario_web_ready:seen{{{CLUSTER}}}"
 _FACULTY_STATE: Final = f"cluster_instance:faculty_up:seen{{{CLUSTER}}}"
+_OUTAGE: Final = f"cluster:aulario_web_outage_seconds:current{{{CLUSTER}}}"
+_OUTAGE_LIMITS: Final = (
+    "The resolution is the scrape interval plus 3 s: the value can be off by that much, and a shorter outage may be "
+    "missed. Not measured with NATS, or while Prometheus is stopped."
+)
 _WITHOUT_SERVER: Final = f'{{{FACULTIES}, phase="without_server"}}{WINDOW}'
 
 _OVERVIEW: Final = (
@@ -147,10 +152,10 @@ _OVERVIEW: Final = (
     stat(
         "Longest outage, 24 h",
         "The longest time for which no web interface could confirm its log with a primary, which an API booking needs "
-        "first. The resolution is the scrape interval plus 3 s: the value can be off by that much, and a shorter "
-        "outage may be missed. While no interface runs, see the alert NoWebInterface. Not measured with NATS.",
+        "first. This includes the time in which Prometheus reached no interface. If you have stopped them for good, "
+        f"use `aulario prometheus --no-web`. The graph Outages shows when it happened. {_OUTAGE_LIMITS}",
         SECONDS,
-        f"max_over_time(cluster:aulario_web_outage_seconds:current{{{CLUSTER}}}[24h])",
+        f"max_over_time({_OUTAGE}[24h])",
         Limit(None, GOOD),
         Limit(3, BAD),
         no_data="Needs a web interface",
@@ -202,6 +207,7 @@ _OVERVIEW: Final = (
         SECONDS,
         tuple(Query(_latency(percent, WINDOW), f"p{percent}") for percent in (50, 95, 99)),
         kind=Kind.POINTS,
+        width=8,
         no_data=NO_REQUESTS,
         log_scale=True,
     ),
@@ -214,8 +220,20 @@ _OVERVIEW: Final = (
         COUNT,
         (Query(recorded_count('status=~"UNAVAILABLE|UNKNOWN|5xx"'), "{{status}}"),),
         kind=Kind.BARS,
+        width=8,
         no_data="Appears when Prometheus has loaded this release's recording.yml",
         colors=STATUS_COLORS | {"5xx": "purple"},
+    ),
+    Panel(
+        "Outages",
+        "How long no web interface has been able to confirm its log with a primary. The line rises during an outage, "
+        f"and its peak is the outage's length. {_OUTAGE_LIMITS}",
+        SECONDS,
+        # A step can be shorter than the rule's interval, and then has no sample of its own.
+        (Query(f"max by (cluster) (max_over_time({_OUTAGE}[$__interval]) or {_OUTAGE})", "outage"),),
+        width=8,
+        no_data="Appears when Prometheus reaches a web interface",
+        colors={"outage": BAD},
     ),
     Panel(
         "Servers",

@@ -24,6 +24,7 @@ FIRST_SCREEN = {
         "Firing alerts",
         "Latency",
         "Failed requests",
+        "Outages",
         "Servers",
         "Failovers",
     },
