@@ -88,6 +88,13 @@ def test_compose_stop_grace_period_exceeds_the_cluster_shutdown_timeout():
     assert int(only_match(r"stop_grace_period: (\d+)s", COMPOSE)) > STOP_WITHIN_S
 
 
+def test_documented_upgrade_recreates_every_service():
+    """Compose would keep Prometheus running with its old rules, because they are mounted files."""
+    command = only_match(r"^docker compose (up .+)", (ROOT / "docs/operate/upgrade.md").read_text()).split()
+    assert {"--build", "--force-recreate"} <= set(command)
+    assert not SERVICES.keys() & set(command)
+
+
 def test_the_time_zone_variable_sets_the_zone(tmp_path, monkeypatch):
     monkeypatch.setenv(only_match(r"(AULARIO_\w*ZONE):", SERVICES["aulario"]), "America/Bogota")
     assert prepare_cluster(tmp_path, faculties=0, overrides={}).time_zone == "America/Bogota"
