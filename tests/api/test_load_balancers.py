@@ -1,5 +1,6 @@
 """The manual's nginx files repeat a booking early, and keep every other slow call on its machine."""
 
+import os
 from concurrent.futures import ThreadPoolExecutor
 
 import httpx2
@@ -51,7 +52,8 @@ def url(request, relays, overrides, tmp_path):
     else:
         replacements |= {"10.0.0.11:9680": first, "10.0.0.12:9680": second}
         replacements["/etc/ssl/certs/ca-certificates.crt"] = str(tmp_path / "ca.pem")
-    process = start_nginx(tmp_path, documented_config(request.param, replacements), None)
+    user = "root" if os.geteuid() == 0 else None  # some builds default to a group that Debian lacks
+    process = start_nginx(tmp_path, documented_config(request.param, replacements), user)
     try:
         yield f"https://127.0.0.1:{port}"
     finally:

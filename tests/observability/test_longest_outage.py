@@ -1,4 +1,4 @@
-"""The tile Longest outage and the graph Outages, for two simulated web interfaces that are scraped at different times."""
+"""The tile Longest outage and the graph Outages, for simulated web interfaces that are scraped at different times."""
 
 from __future__ import annotations
 
