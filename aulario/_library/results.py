@@ -151,6 +151,7 @@ class ImportResult:
     warning: str | None
     notes: tuple[str, ...] = field(default=(), repr=False)
     missing_members: tuple[MissingMember, ...] = field(default=(), repr=False)
+    repeated: bool = False
 
 
 RESULT_TYPES: Final[Mapping[str, Any]] = {

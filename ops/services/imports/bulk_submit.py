@@ -25,7 +25,7 @@ from nodes.rooms.wire.older_releases import ignored_fields
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, RegistrarAnswer, ReinstateRequest, ReleaseRequest, Res
 from ops.errors import REFUSED, UNREACHABLE, OperationError
 from ops.services.bookings.submit import PAST_CHANGED, ignored_requirements_warning, were_hours_ignored
-from ops.services.imports.continuation import import_digest
+from ops.services.imports.continuation import export_digest, import_digest
 from ops.services.imports.errors import FacultyUnreachable, ImportInterrupted, ImportRefused
 from ops.services.imports.preview_mismatches import PreviewMismatch
 from ops.services.server_requests import is_unanswered, refusal_error
@@ -83,9 +83,11 @@ class BulkSubmission:
         progress: Callable[[int], None] = lambda _done: None,
         answers: ImportAnswersSaved | None = None,
         file_sha256: str = "",
+        is_own_export: bool = False,
     ) -> None:
         self.unsaved_answers = answers
         self._file_sha256 = file_sha256
+        self._is_own_export = is_own_export
         self.pauses_on_mismatch = pauses_on_mismatch
         self._operator_principal = operator
         self._on_progress = progress
@@ -94,6 +96,8 @@ class BulkSubmission:
         self._listed_requests = requests
         self.import_id = ""
         """The id that the import's events share. It is empty until `start` has logged it."""
+        self.repeated_import_id = ""
+        """If `start` found nothing to send, the id of the recent import of the same list, if there is one."""
         self._attribution: Attribution | None = None
         self._unanswered_count = 0
         self._change_receipts: list[Receipt | None] = []
@@ -194,15 +198,22 @@ class BulkSubmission:
         """
         faculty_ids = {request.faculty_id for request in self.unresolved_requests} | set(self.preview.changed_faculties)
         faculty_ids = faculty_ids or {move.change.faculty_id for move in self._moves}
-        if self.import_id or not faculty_ids or not self._sender.config.logged.is_active:
+        if self.import_id or not self._sender.config.logged.is_active:
+            return 0
+        if self._is_own_export:
+            digest = export_digest(self._file_sha256, self.preview.options)
+        else:
+            digest = import_digest(self._listed_requests, self.preview.options)
+        earlier_id = self.preview.continuable.get(digest, "")
+        if not faculty_ids:
+            self.repeated_import_id = earlier_id
             return 0
         self._require_keys()
         role = self._role_for_import_start(faculty_ids)
         if role is None:
             return 0
-        digest = import_digest(self._listed_requests, self.preview.options)
         start = ImportStarted(str(uuid4()), self._term, tuple(sorted(faculty_ids)), digest, self._file_sha256)
-        if earlier_id := self.preview.continuable.get(digest):
+        if earlier_id:
             with suppress(ImportRefused):  # another import may have superseded it since the preview
                 return self._log_start(start._replace(import_id=earlier_id), role)
         return self._log_start(start, role)

@@ -34,6 +34,11 @@ def import_digest(requests: Iterable[ImportedRequest], options: ImportOptions) -
     return digest.hexdigest()[:32]
 
 
+def export_digest(file_sha256: str, options: ImportOptions) -> str:
+    """Return the digest of a term's own export. Its requests will not do, because they are read from the bookings."""
+    return sha256((file_sha256 + import_digest((), options)).encode()).hexdigest()[:32]
+
+
 def continuable_imports(history: RequestHistory, term: str, now: Moment) -> dict[str, str]:
     """Return the ids, by digest, of a term's recent imports that were neither superseded nor undone."""
     directory = history.directory

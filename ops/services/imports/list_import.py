@@ -165,8 +165,8 @@ class ListImport:
     def prepare_submission(self, sender: Sender, *, pauses_on_mismatch: bool = True) -> BulkSubmission:
         """Return the submission for `send`. Call `require_permission` first, unless the actor holds the keys."""
         self.submission = BulkSubmission(
-            # The requests are part of the digest by which a retry continues an import, also after an upgrade.
-            self.parsed_file.requests if self.is_in_foreground else self.requests,
+            # A retry is recognized by the digest of these. The preview's requests change once their rows are booked.
+            self.parsed_file.requests,
             self.term,
             sender,
             self.preview,
@@ -176,6 +176,7 @@ class ListImport:
             progress=self.show_sending,
             answers=self.parsed_file.answers_to_save,
             file_sha256=self.parsed_file.file_sha256,
+            is_own_export=self.parsed_file.exported is not None,
         )
         return self.submission
 

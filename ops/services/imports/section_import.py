@@ -147,10 +147,9 @@ def import_sections(
         receipts = log.query_after(partial(_read_receipts, submission), submission.last_receipt, submission.preview.seq)
         _require_final_results(submission)
     report = ImportReport(job.parsed_file, preview, get_translations("en"), submission)
-    import_id = None if submission is None else submission.import_id or None
     warning = unrelated_list_warning(preview, sections.term, get_translations("en")) or None
     parsed_list = _with_room_notes(sections.rows, parsed_list, report, RoomFinder(reader.details.catalog))
-    return build_import_result(sections.rows, parsed_list, report, preview, receipts, import_id, warning)
+    return build_import_result(sections.rows, parsed_list, report, preview, receipts, submission, warning)
 
 
 def _with_room_notes(

@@ -12,6 +12,7 @@ from msgspec import Meta
 
 from nodes.rooms.wire import messages
 from nodes.rooms.wire.schema import Res
+from ops.services.imports.bulk_submit import BulkSubmission
 from ops.services.imports.import_results import ImportReport, RowKind
 from ops.services.imports.section_list_parser import ParsedList, Section
 from ops.services.json_types import Receipt, to_api_receipt
@@ -90,10 +91,15 @@ class ImportResult(msgspec.Struct):
     missing: list[MissingSection]
     sections: list[SectionResult]
     changes: Annotated[dict[str, int], Meta(description="The number of rows with each `change`, and of missing ones.")]
-    import_id: Annotated[str | None, Meta(description="The id to undo it with; null if it sent nothing.")] = None
+    import_id: Annotated[
+        str | None, Meta(description="The id to undo it with; null if it sent nothing and is not `repeated`.")
+    ] = None
     warning: Annotated[str | None, Meta(description="Set if the list seems cut short, or for another term.")] = None
     notes: Annotated[list[str], Meta(description="How the list was read, including warnings and skipped rows.")] = []
     missing_members: list[MissingMember] = []
+    repeated: Annotated[
+        bool, Meta(description="Whether it sent nothing, and `import_id` is that of a recent import of the same list.")
+    ] = False
 
 
 def build_import_result(
@@ -102,7 +108,7 @@ def build_import_result(
     report: ImportReport,
     preview: ListPreview,
     receipts: Mapping[str, messages.Receipt],
-    import_id: str | None = None,
+    submission: BulkSubmission | None = None,
     warning: str | None = None,
 ) -> ImportResult:
     """Return an entry for each row, or each section of a file. `receipts` are those of the unsent requests."""
@@ -153,7 +159,9 @@ def build_import_result(
     changes[RowKind.MISSING] = len(missing) + len(members)
     missing += [_build_missing_section(booking, is_imported=False, is_released=False) for booking in preview.unlisted]
     counts: dict[str, int] = dict(Counter(entry.status for entry in entries))
-    return ImportResult(counts, missing, entries, changes, import_id, warning, notes, members)
+    import_id = (submission.import_id or submission.repeated_import_id) if submission else ""
+    is_repeated = bool(submission and submission.repeated_import_id)
+    return ImportResult(counts, missing, entries, changes, import_id or None, warning, notes, members, is_repeated)
 
 
 def _dates_in_words(times: Hours, calendar: TermCalendar) -> str:

@@ -359,10 +359,17 @@ def _send_import_and_report(job: _TerminalImport, sender: Sender, cluster: Clust
         echo(printable_text(_SAY("imports.lost_room", name=name)), err=True)
     if job.mismatches:
         echo(f"{format_count(len(job.mismatches), 'request')} did not get the previewed result", err=True)
-    if submission.import_id:
-        undo_command = pasteable_command("undo-import", [submission.import_id], cluster.cluster_flag)
-        echo(f"to undo this import: {undo_command}", err=True)
+    _print_undo_command(submission, cluster)
     return _exit_status(submission, report)
+
+
+def _print_undo_command(submission: BulkSubmission, cluster: ClusterOptions) -> None:
+    if submission.repeated_import_id:
+        echo(f"nothing was sent: this list was already imported as {submission.repeated_import_id}", err=True)
+    elif submission.import_id:
+        subject = "this run and the earlier import of the same list" if submission.is_continued else "this import"
+        undo_command = pasteable_command("undo-import", [submission.import_id], cluster.cluster_flag)
+        echo(f"to undo {subject}: {undo_command}", err=True)
 
 
 def _read_stored_receipts(preview: ListPreview, cluster: ClusterOptions) -> Mapping[str, Receipt]:
