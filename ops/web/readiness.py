@@ -1,7 +1,7 @@
 """Confirm that the read model is current before a request is served, and serve the readiness route.
 
 An interface that is behind may not know a booking or a new grant, or that a grant was revoked. A 503 makes a proxy try
-another.
+another. Until the log has been read once, pages are refused even if there is no other interface.
 
 Before format level 3 and with NATS, the primary is not asked, and a ready interface may be a few seconds behind the one
 that served a browser's previous page. So each page leaves its log position in a cookie, and the next page waits for
@@ -31,7 +31,7 @@ from ops.web.authentication import UserSessions
 from ops.web.authentication.proxy import proxy_user_name
 from ops.web.chat import landing_page
 from ops.web.live.log_follower import LogFollower
-from ops.web.rooms.pages.administration import access, log
+from ops.web.rooms.pages.administration import access, log, system_status
 from ops.web.rooms.pages.bookings import new_request
 from ops.web.rooms.pages.schedules import calendars, public_timetable
 from ops.web.security_middleware import API_PATH, is_api_call, is_from_proxy
@@ -72,16 +72,17 @@ class ReadinessMiddleware:
         if scope["type"] == "lifespan" or scope["path"] == sessions.STATUS or scope["path"].startswith("/static/"):
             await self._app(scope, receive, send)
             return
-        if _plans_change(scope) and not self._has_peers:
-            # Pages appear once one local log is read, so a form can arrive just before the other log is.
-            await self._follower.wait_until(lambda: not self._follower.is_starting())
+        if self._is_log_unread() and (_is_made_from_log(scope) or _plans_change(scope)):
+            if not self._has_peers and not _is_poller(scope):  # most logs are read before a reload would come
+                await self._follower.wait_until(lambda: not self._is_log_unread())
+            if self._is_log_unread():
+                await self._refusal_while_starting(scope)(scope, receive, send)
+                return
         is_unconfirmed = is_refused = False
         if self._follower.positions.is_started:
             is_unconfirmed = not await self._confirm(scope)
             if is_unconfirmed:
                 is_refused = _plans_change(scope) or (self._should_refuse() and self._needs_grant(scope))
-        elif _plans_change(scope) and self._follower.is_starting():
-            is_refused = True
         elif self._should_refuse():
             needs_grant = self._needs_grant(scope)
             is_refused = needs_grant and not await self._can_answer(scope)
@@ -91,6 +92,23 @@ class ReadinessMiddleware:
         if is_api_call(scope):
             send = self._with_position_headers(scope, send, is_unconfirmed)
         await self._choose_responder(scope, is_refused)(scope, receive, send)
+
+    def _is_log_unread(self) -> bool:
+        """Return whether the read model may lack any booking, room or term, because it is still being built."""
+        # A lone machine without a log has no bookings yet, whereas a new machine of a cluster has yet to fetch them.
+        return not self._follower.has_caught_up() if self._has_peers else self._follower.is_starting()
+
+    def _refusal_while_starting(self, scope: Scope) -> ASGIApp:
+        if scope["type"] != "http":
+            return WebSocketClose()  # the page connects again
+        if self._follower.freshness().errors_by_server:
+            text_key = "follower.unreadable"
+        else:
+            text_key = "follower.form_too_early" if _is_write(scope) else "session.starting"
+        response = unavailable_response(scope, "the web server is still reading the log", text_key)
+        if not _is_write(scope):  # a refresh would discard the form
+            response.headers["Refresh"] = str(RETRY_AFTER_S)
+        return response
 
     def _should_refuse(self) -> bool:
         """Return whether grant holders have another interface to try. If not, outdated pages are better than none."""
@@ -180,6 +198,15 @@ def _is_write(scope: Scope) -> bool:
 
 def _plans_change(scope: Scope) -> bool:
     return _is_write(scope) and scope["path"] not in _UNPLANNED_FORMS and not scope["path"].startswith(_POLLED_PREFIXES)
+
+
+def _is_made_from_log(scope: Scope) -> bool:
+    """Return whether a request is for a page or its live updates. The API and feeds refuse early calls themselves."""
+    path = scope["path"]
+    # An operator needs the System page most if the log cannot be read at all.
+    if is_api_call(scope) or path in (READY_PATH, system_status.PATH):
+        return False
+    return sessions.needs_session(path, exempt_prefixes=(FEED_PATH,))
 
 
 def _is_poller(scope: Scope) -> bool:

@@ -584,14 +584,6 @@ def test_release_form_is_shown_again_if_the_booking_changed(site, book, term):
     assert page.url == booking_url
 
 
-def test_unknown_booking_has_a_warning_while_the_log_is_being_read(browse, term, monkeypatch):
-    page = browse("/solicitudes/999999", language="en")
-    assert not page.count(".note.warning")
-    monkeypatch.setattr(LogFollower, "has_caught_up", lambda _: False)
-    page.reload()
-    assert "may be outdated" in page.text(".note.warning")
-
-
 def test_form_waits_for_the_last_local_log_to_be_read(book, term, monkeypatch):
     page = book(term)
     page.click("Edit the booking")

@@ -114,7 +114,7 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
             NavigationEntry(terms.PATH, "terms.title", other_paths=(imports.PATH, "/importaciones")),
             NavigationEntry(access.PATH, "access.title", is_visible_to=Access.OPERATORS.allows),
             NavigationEntry("/registro", "log.title"),
-            NavigationEntry("/sistema", "system.title", is_visible_to=is_operator_or_auditor),
+            NavigationEntry(system_status.PATH, "system.title", is_visible_to=is_operator_or_auditor),
             NavigationEntry(
                 "/pedir", "layout.book", link=BOOKING_PATH, is_visible_to=may_request_rooms, is_button=True
             ),

@@ -23,6 +23,8 @@ from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
 from projections.rooms.history.store import RequestHistory
 
+PATH: Final = "/sistema"
+
 
 class ProcessRow(NamedTuple):
     """A table row for one process, or for several faculties in the same state.
@@ -64,7 +66,7 @@ def build_routes(follower: LogFollower, status_cache: ClusterStatusCache) -> Seq
             is_operator=operator_principal(current_user(request)) is not None,
         )
 
-    return [PageRoute("/sistema", show_system_page, Access.STAFF)]
+    return [PageRoute(PATH, show_system_page, Access.STAFF)]
 
 
 def _cluster_headline(cluster: Observations, follower: LogFollower, translate: Translations) -> Markup:
