@@ -195,7 +195,7 @@ def serve(
     app, hub = build_asgi_app(parts, people, hosts)
     has_peers = spans_machines(config)
     if has_peers:  # a standby serves its first page during a failover, and compiling it would block every request
-        compile_templates(parts)
+        compile_templates(parts, directory)
     app = ReadinessMiddleware(app, people, follower, config, has_peers)
     app = TemporaryFailureMiddleware(app, is_stopping=lambda: server.should_exit)
     app = timed_app = ResponseTimeMiddleware(app)

@@ -48,10 +48,17 @@ from ops.web.routes import Access, PageRoute, StreamRoute, check_access_declared
 from ops.web.security_middleware import add_security_middleware, is_api_call
 from ops.web.sessions import LOAD_ANEW, current_user, is_requester
 from ops.web.shared_refreshes import SharedRefreshMiddleware
+from ops.web.template_cache import TemplateCache
 
 HERE: Final = Path(__file__).parent
 LIVE: Final = Freshness("live")
 _WORST_FIRST: Final = ("silent", "reading", "live")
+_TEMPLATE_OPTIONS: Final[dict[str, Any]] = {
+    "autoescape": True,
+    "undefined": StrictUndefined,
+    "trim_blocks": True,
+    "lstrip_blocks": True,
+}
 
 
 class NavigationEntry(NamedTuple):
@@ -263,9 +270,10 @@ def _mount_static_files(path: str, folder: Path) -> Mount:
     return Mount(path, StaticFiles(directory=folder / "static", check_dir=False))
 
 
-def compile_templates(parts: Sequence[WebApp]) -> None:
-    """Compile every template now, instead of when a page first needs it."""
+def compile_templates(parts: Sequence[WebApp], directory: Path | None = None) -> None:
+    """Load every template now, instead of when a page first needs it. Use the cache in a cluster's `directory`."""
     templates = _templates_of(parts)
+    templates.bytecode_cache = None if directory is None else TemplateCache(directory, _TEMPLATE_OPTIONS)
     for name in templates.list_templates(extensions=["html"]):
         templates.get_template(name)
 
@@ -278,13 +286,8 @@ def _templates_of(parts: Sequence[WebApp]) -> Environment:
 def _template_environment(app_folders: tuple[tuple[str, Path], ...]) -> Environment:
     """Return the template environment for these applications. It is shared, because compiling templates is slow."""
     app_loader = PrefixLoader({name: FileSystemLoader(folder / "templates") for name, folder in app_folders})
-    environment = Environment(
-        loader=ChoiceLoader([FileSystemLoader(HERE / "templates"), app_loader]),
-        autoescape=True,
-        undefined=StrictUndefined,
-        trim_blocks=True,
-        lstrip_blocks=True,
-    )
+    loader = ChoiceLoader([FileSystemLoader(HERE / "templates"), app_loader])
+    environment = Environment(loader=loader, **_TEMPLATE_OPTIONS)
     environment.filters["upper_first"] = lambda text: text[:1].upper() + text[1:]
     return environment
 

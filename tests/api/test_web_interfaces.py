@@ -99,6 +99,21 @@ def test_starting_interface_with_peers_has_its_templates_and_refuses_without_wai
         assert other.send("GET", "/entrar").status == 200
 
 
+def test_restarted_interface_compiles_no_template_and_backups_omit_its_cache(api, writer, monkeypatch, tmp_path):
+    monkeypatch.setattr(process, "spans_machines", lambda _: True)
+    server._template_environment.cache_clear()
+    with second_interface(writer):
+        pass
+    server._template_environment.cache_clear()
+    monkeypatch.delattr(Environment, "compile")
+    with second_interface(writer) as (other, _):
+        assert other.api.send("GET", "/entrar").status == 200
+
+    cached_names = {path.name for path in api.directory.glob("cache/*/*")}
+    api.run("backup", tmp_path / "backup")
+    assert cached_names and cached_names.isdisjoint(path.name for path in tmp_path.rglob("*"))
+
+
 def test_interface_whose_log_falls_behind_refuses_grant_holders(api, writer, monkeypatch, tmp_path):
     config = api.cluster.config
     writer.request("first")  # its token is in the log from now on

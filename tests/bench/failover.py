@@ -41,7 +41,7 @@ from tests.bench.checkouts import THIS, Checkout, against_option, alternating, b
 from tests.bench.commands import running_up
 from tests.bench.etcd import EtcdCluster
 from tests.bench.http_calls import Client
-from tests.bench.production_failover import overload, production
+from tests.bench.production_failover import overload, production, web_start
 from tests.bench.request_loops import sending_requests
 from tests.observability.dashboard import find_panel
 from tests.observability.queries import interpolate, numbers
@@ -135,6 +135,7 @@ def bench() -> None:
 
 bench.add_command(production)
 bench.add_command(overload)
+bench.add_command(web_start)
 
 
 @bench.command()

@@ -1,11 +1,12 @@
 """The commands of `tests.bench.failover` for the production layout. They need root and nginx."""
 
 import random
+import shutil
 import signal
 import time
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, ExitStack, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from http.client import HTTPException
 from pathlib import Path
 from statistics import median
@@ -17,7 +18,14 @@ import aulario
 from tests.bench.checkouts import THIS, Checkout, against_option, alternating
 from tests.bench.request_loops import sending_requests
 from tests.links.machines import ADDRESSES
-from tests.links.production import INTERFACE_PORT, RESPONSE_WITHIN_S, Address, ProductionCluster, production_cluster
+from tests.links.production import (
+    INTERFACE_PORT,
+    RESPONSE_WITHIN_S,
+    Address,
+    ProductionCluster,
+    interface_of,
+    production_cluster,
+)
 from tests.process.running_cluster import wait_for
 
 PAUSE_S = 0.02
@@ -163,6 +171,35 @@ def overload(against: Path | None, bookings: int, rounds: int) -> None:
                     raise click.ClickException(f"{len(pending)} bookings were never confirmed: {replies[-1]}")
             times_s[checkout.name].append(time.monotonic() - began_s)
     _print_times(f"Seconds for {bookings} bookings, each stored once", times_s, errors)
+
+
+@click.command("web-start")
+@against_option
+@click.option("--starts", default=5, show_default=True, help="For each state of the cache, in each round.")
+@click.option("--rounds", default=2, show_default=True, help="Each round starts a new cluster.")
+def web_start(against: Path | None, starts: int, rounds: int) -> None:
+    """Time a web interface from its start until /readyz succeeds, without and with its compiled templates."""
+    times_s = defaultdict[str, dict[str, list[float]]](lambda: defaultdict(list))
+    for checkout in alternating(against, rounds):
+        with _running(checkout) as cluster:
+            for cache in ("cold", "warm") * starts:
+                cluster.stop("web-b", signal.SIGTERM)
+                if cache == "cold":
+                    shutil.rmtree(cluster.machines.home("b") / "cluster/cache", ignore_errors=True)
+                times_s[cache][checkout.name].append(_time_web_start(cluster, "b"))
+    for cache in times_s:
+        _print_times(f"Seconds until /readyz with a {cache} cache", times_s[cache], Counter())
+
+
+def _time_web_start(cluster: ProductionCluster, machine: str) -> float:
+    began_s = time.monotonic()
+    cluster.start(f"web-{machine}")
+    while time.monotonic() < began_s + RESPONSE_WITHIN_S:  # `wait_for` would pause for long after a slow response
+        with suppress(OSError, HTTPException):
+            if cluster.get_page(interface_of(machine), "/readyz").status == 200:
+                return time.monotonic() - began_s
+        time.sleep(PAUSE_S)
+    raise click.ClickException("the web interface never became ready")
 
 
 @contextmanager
