@@ -182,6 +182,7 @@ def web_start(against: Path | None, starts: int, rounds: int) -> None:
     times_s = defaultdict[str, dict[str, list[float]]](lambda: defaultdict(list))
     for checkout in alternating(against, rounds):
         with _running(checkout) as cluster:
+            Booker(cluster, "api", interface_of("a")).book()  # the final check needs a term
             for cache in ("cold", "warm") * starts:
                 cluster.stop("web-b", signal.SIGTERM)
                 if cache == "cold":
