@@ -44,7 +44,7 @@ class Reply(NamedTuple):
     text: str
 
 
-def interface_of(machine):
+def interface_of(machine: str) -> Address:
     return ADDRESSES[machine], INTERFACE_PORT
 
 
@@ -161,7 +161,7 @@ class ProductionCluster:
             self.confirmed_ids.add(booking_id)
         return reply
 
-    def get_page(self, address, path):
+    def get_page(self, address: Address, path: str) -> Reply:
         return self._send(address, "GET", path, None, {"Cookie": self.cookie})
 
     def check_bookings(self):
