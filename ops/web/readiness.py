@@ -10,6 +10,7 @@ that position. Otherwise a booking could vanish between its form and the redirec
 
 from __future__ import annotations
 
+import asyncio
 from email.utils import formatdate
 from typing import Final
 
@@ -67,14 +68,15 @@ class ReadinessMiddleware:
         self._follower = follower
         self._config = config
         self._has_peers = has_peers
+        self._log_wait: asyncio.Task[None] | None = None
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         if scope["type"] == "lifespan" or scope["path"] == sessions.STATUS or scope["path"].startswith("/static/"):
             await self._app(scope, receive, send)
             return
         if self._is_log_unread() and (_is_made_from_log(scope) or _plans_change(scope)):
-            if not self._has_peers and not _is_poller(scope):  # most logs are read before a reload would come
-                await self._follower.wait_until(lambda: not self._is_log_unread())
+            if not self._has_peers:  # no other interface can answer, and most logs are read in a moment
+                await self._wait_for_log()
             if self._is_log_unread():
                 await self._refusal_while_starting(scope)(scope, receive, send)
                 return
@@ -97,6 +99,12 @@ class ReadinessMiddleware:
         """Return whether the read model may lack any booking, room or term, because it is still being built."""
         # A lone machine without a log has no bookings yet, whereas a new machine of a cluster has yet to fetch them.
         return not self._follower.has_caught_up() if self._has_peers else self._follower.is_starting()
+
+    async def _wait_for_log(self) -> None:
+        """Wait briefly. Requests share one wait, because many that poll would slow the reading down."""
+        if self._log_wait is None or self._log_wait.done():
+            self._log_wait = asyncio.create_task(self._follower.wait_until(lambda: not self._is_log_unread()))
+        await asyncio.shield(self._log_wait)
 
     def _refusal_while_starting(self, scope: Scope) -> ASGIApp:
         if scope["type"] != "http":

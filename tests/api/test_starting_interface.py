@@ -1,9 +1,11 @@
 """Until an interface has read the log, no page shows a part of it as if it were the whole."""
 
 import re
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from copy import copy
 from dataclasses import replace
+from threading import Event
 
 import pytest
 from websockets.exceptions import InvalidStatus
@@ -18,7 +20,7 @@ from tests.api.browser import Browser
 from tests.api.page_routes import PARAMETER, routes_of
 from tests.api.second_interface import second_interface_behind
 from tests.api.writing import writer as writer
-from tests.process.running_cluster import wait_for
+from tests.process.running_cluster import WITHIN_S, wait_for
 from tests.web.in_process import web_server
 
 WITHOUT_THE_LOG = {"/entrar", "/entrar/oidc", "/salir", "/idioma", "/sistema"}
@@ -68,6 +70,23 @@ def test_every_page_is_unavailable_until_the_log_is_read(api, writer, config, mo
         wait_for(lambda: other.send("GET", "/readyz").status == 200, "a ready interface")
         assert [operator.get(path).status for path in (booking_path, "/solicitudes/999999")] == [200, 404]
         assert other.send("GET", f"/horario?periodo={writer.term}").status == 200
+
+
+def test_visitor_of_a_lone_interface_waits_for_the_log(api, config, monkeypatch):
+    has_waited, wait_until = Event(), log_follower.LogFollower.wait_until
+
+    async def wait_patiently(follower, condition, *_arguments, **_options):
+        if follower.primary.name == "b":
+            has_waited.set()
+        await wait_until(follower, condition, WITHIN_S)
+
+    with ExitStack() as running, ThreadPoolExecutor(1) as pool:
+        with second_interface_behind():
+            other = running.enter_context(interface_of_b(api, config))
+            monkeypatch.setattr(log_follower.LogFollower, "wait_until", wait_patiently)
+            reply = pool.submit(other.send, "GET", "/horario")
+            wait_for(lambda: has_waited.is_set() or reply.done(), "the request's arrival")
+        assert reply.result().status == 200
 
 
 def test_new_machine_without_a_log_shows_no_empty_timetable(api, config, monkeypatch, tmp_path):
