@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from aulario import connect
 from tests.api.browser import Browser
 from tests.api.writing import ROOMS
 from tests.api.writing import writer as writer
@@ -70,6 +71,12 @@ def test_retry_with_nothing_to_send_returns_the_earlier_id_and_logs_nothing(writ
     assert (first["repeated"], retry["repeated"], retry["import_id"]) == (False, True, first["import_id"])
     assert writer.last_seq() == seq
     assert undone_names(writer, retry["import_id"]) == ["Biology"]
+
+
+def test_python_client_reports_a_repetition(api, writer):
+    with connect(api.url, token=writer.token) as client:
+        first, retry = (client.import_sections(writer.term, ROWS) for _ in range(2))
+    assert (first.repeated, retry.repeated, retry.import_id) == (False, True, first.import_id)
 
 
 def test_list_gets_a_new_id_after_an_undo(writer):
