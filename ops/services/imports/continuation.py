@@ -30,6 +30,7 @@ def import_digest(requests: Iterable[ImportedRequest], options: ImportOptions) -
         row = request._asdict() | {"stated": sorted({*(request.stated or ())} - {CALENDAR_DATES})}
         del row["former_keys"], row["is_spread"]  # they depend on the log, which the first attempt has changed
         del row["has_crn"], row["member_ids"]  # release 0.8.0 lacks them
+        del row["former_times"]  # release 0.9.0 lacks it
         digest.update(ascii(row).encode())
     return digest.hexdigest()[:32]
 
