@@ -65,7 +65,8 @@ def find_rejected_keys(cluster: Observations) -> Iterator[DetectedCause]:
     for machine, reason in _key_problems_by_machine(cluster).items():
         # Those keys are probably among the ignored ones, so allowing them again would not help.
         labels = list(unknown_by_machine.pop(machine, ()))
-        problem, step = Text("keys_ignored", machine=machine), Text("repair_keys", reason=reason)
+        problem = Text("keys_ignored", machine=machine)
+        step = Text("repair_keys", reason=reason)
         yield DetectedCause(problem, machine, [step], [ALLOW_LISTS, *labels], is_warning=not labels)
 
     for rejecting_machine, keys in unknown_by_machine.items():
