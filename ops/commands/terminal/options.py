@@ -7,7 +7,7 @@ import sys
 from collections.abc import Callable, Mapping
 from functools import update_wrapper
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 from click.core import ParameterSource
@@ -17,7 +17,9 @@ from ops.cluster.outage_advice import unreachable_cluster_advice
 from ops.config.cluster_options import ClusterOptions
 from ops.config.directory import find_enclosing_cluster
 from ops.errors import REFUSED, UNREACHABLE, ChildTerminated, OperationError, PrimaryUnreachable, classify_error
-from ops.lists.times.week_numbering import WeekNumbering, parse_week_numbering
+
+if TYPE_CHECKING:
+    from ops.lists.times.week_numbering import WeekNumbering
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 
@@ -109,8 +111,13 @@ duration_option = click.option(
 
 
 def _parse_week_numbers(_context: click.Context, _option: click.Parameter, text: str | None) -> WeekNumbering | None:
+    if text is None:
+        return None
+    # Imported here, so that short commands do not load the importer's package.
+    from ops.lists.times.week_numbering import parse_week_numbering
+
     try:
-        return None if text is None else parse_week_numbering(text)
+        return parse_week_numbering(text)
     except ValueError as error:
         raise click.BadParameter(str(error)) from None
 

@@ -92,7 +92,8 @@ def test_section_whose_type_is_online_is_skipped(cell):
 
 def test_times_among_other_text_get_a_warning_before_rooms_are_booked_for_the_whole_week():
     imported = read("Course,Cap,Slots\nArt,20,[]\nLaw,20,[MW 0900am-1030am Hall]\n")
-    assert warnings(imported) == [("unused_times", "Slots", "[MW 0900am-1030am Hall]", 3)]
+    cell = "[MW 0900am-1030am Hall]"
+    assert warnings(imported) == [("unread_days", "Slots", cell), ("unused_times", "Slots", cell, 3)]
 
 
 def test_times_without_a_course_get_a_warning():

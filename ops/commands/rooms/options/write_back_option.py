@@ -7,20 +7,22 @@ from collections.abc import Sequence
 from datetime import date
 from functools import update_wrapper
 from pathlib import Path
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import click
 
 from ops.commands.rooms.options.default_term import default_term, find_config_for_log
 from ops.commands.terminal.options import Command, columns_option, duration_option, sheet_option, week_numbers_option
 from ops.config.cluster_options import ClusterOptions
-from ops.lists.times.week_numbering import WeekNumbering
 from ops.log.log_point import LogPoint
 from ops.services.listings import AllocationFilter, require_term, viewed_day
 from ops.text.formatting import format_count, printable_text
 from ops.text.output_formats import TABLE
 from ops.text.translations import get_translations
 from projections.rooms.history.store import RequestHistory
+
+if TYPE_CHECKING:
+    from ops.lists.times.week_numbering import WeekNumbering
 
 _CONVERSIONS: Final = {
     "xlsx": "the copy is an XLSX file with only the values of the visible sheets; to keep formats and formulas, save "
