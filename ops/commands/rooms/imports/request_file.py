@@ -365,7 +365,7 @@ def _send_import_and_report(job: _TerminalImport, sender: Sender, cluster: Clust
 
 def _print_undo_command(submission: BulkSubmission, cluster: ClusterOptions) -> None:
     if submission.repeated_import_id:
-        echo(f"nothing was sent: this list was already imported as {submission.repeated_import_id}", err=True)
+        echo(f"this list was already imported as {submission.repeated_import_id}", err=True)
     elif submission.import_id:
         subject = "this run and the earlier import of the same list" if submission.is_continued else "this import"
         undo_command = pasteable_command("undo-import", [submission.import_id], cluster.cluster_flag)
