@@ -43,8 +43,11 @@ _SUBMISSION_WORDS: Final = word_set(
 _PERSON_WORDS: Final = word_set("by name contact requester person por nombre contacto solicitante responsable")
 """A name such as Domingo is no weekday."""
 
-_SLOT_CODES: Final = re.compile(r"(?:[2-7]{1,6}[MTN]\d{1,6}[ ,;]*)+")
-"""Brazilian codes such as `24M12`: the days, the shift and the periods."""
+_SLOT_CODES: Final = re.compile(r"[2-7]{1,6}[MTN](?>\d{1,6}[ ,;]*[2-7]{1,6}[MTN])*\d{1,6}[ ,;]*")
+"""Brazilian codes such as `24M12`: the days, the shift and the periods.
+
+The group is atomic, because the digits between two shifts can be divided in several ways.
+"""
 
 _DAY_PAIRS: Final = ("MW", "MF", "WF", "TR")
 _WORD: Final = re.compile(r"[^\W_]+")

@@ -144,6 +144,7 @@ def test_unused_dates_in_the_term_are_a_sign_of_unread_times(title, cell):
     [
         ("Shift", ["M", "T"]),
         ("Requested by", ["Domingo"]),
+        ("Info", ["2M" + "222222M" * 25 + "x"]),
         ("Degree", ["MA", "MS"]),
         ("Size", ["S", "M", "L"]),
         ("Level", ["L1", "L2", "M1"]),
