@@ -49,11 +49,15 @@ def without_dates_of_other_terms(table: DetectedTable, options: ListOptions) -> 
     for row in table.rows:
         # A timetable does not name its term.
         is_own = options.is_own_export if term_index is None else cell_at(row, term_index) == options.term
+        if is_own or _may_have_moved(table, row):
+            rows.append(row)
+            continue
         text = table.cell(row, DATES)
+        lists_exceptions = _EXCEPTIONS.match(text) is not None
         weeks = cell_at(row, weeks_index) or _weeks_of_dates(row, dates, calendar)
-        if not is_own and (weeks or _EXCEPTIONS.match(text)) and not _may_have_moved(table, row):
+        if weeks or lists_exceptions:
             # A gap in the dates may be a cancelled meeting, or a weekday that ends earlier than the others.
-            if "," not in weeks and (_EXCEPTIONS.match(text) or _SEVERAL_PERIODS.search(text)):
+            if "," not in weeks and (lists_exceptions or _SEVERAL_PERIODS.search(text)):
                 notes.add("other_term_dates", rows=[row])
             row = with_cell(row, weeks_index, weeks)
             for index in date_indexes:
