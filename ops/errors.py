@@ -43,7 +43,7 @@ class OperationError(Exception):
 
 
 class PrimaryUnreachable(OperationError):
-    """No server accepts requests. A command adds the diagnosis to the message."""
+    """No server accepts or answers requests. A command adds the diagnosis to the message."""
 
 
 class ChildTerminated(Exception):

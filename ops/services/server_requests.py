@@ -45,7 +45,7 @@ def send_directory_change(config: ClusterConfig, change: DirectoryChange, operat
 def refusal_error(purpose: str, refusal: Res) -> OperationError:
     """Return the error "could not `purpose`", with the reason for the refusal."""
     message = f"could not {purpose}: {refusal.reason or refusal.status}"
-    if refusal.code in (NOT_REACHED, NOT_ACTIVE):
+    if refusal.code in (NOT_REACHED, NOT_ACTIVE) or is_unanswered(refusal):
         return PrimaryUnreachable(message, exit_status_of(refusal))
     return OperationError(message, exit_status_of(refusal))
 

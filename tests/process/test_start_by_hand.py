@@ -78,7 +78,7 @@ def test_failed_commands_name_only_the_missing_process(tmp_path, start, started,
         finally:
             backup.kill()
             backup.communicate()
-        wait_for(lambda: "min_copies" in aulario("status", "--dir", directory).stderr, "too few copies")
+        wait_for(lambda: "refuses requests" in aulario("status", "--dir", directory).stderr, "too few copies")
 
     for command in (
         f"import {courses} --faculty 1 --yes",

@@ -35,6 +35,33 @@ def test_reply_names_the_dead_witness_when_no_server_can_become_primary(tmp_path
         assert re.fullmatch(r"no answer from server-\w, witness", cause) and "`aulario witness --dir" in step
 
 
+def test_commands_name_the_missing_processes_when_the_primary_cannot_commit(tmp_path: Path) -> None:
+    courses = tmp_path / "courses.csv"
+    courses.write_text("Course;Students;Hours\nAlgebra;30;Mo 8-10\n")
+    with cluster(tmp_path / "c", "--faculties", 2, "--servers", 2, settings=SETTINGS) as running:
+        directory = running.directory
+        wait_for(lambda: aulario("term", "use", "T", "--dir", directory).returncode == 0, "a first commit")
+        assert aulario("import", courses, "--faculty", 2, "--yes", "--dir", directory).returncode == 0
+        backup = running.passive()
+        # Without the witness, the primary cannot remove its backup. It accepts requests, and never answers them.
+        running.kill(running.complete_status()["witness"]["pid"])
+        running.kill(backup["pid"])
+        wait_for(lambda: "down:" in aulario("status", "--dir", directory).stdout, "the diagnosis")
+
+        for command in (
+            "undo-import --yes",
+            f"import {courses} --faculty 1 --yes",
+            "request --faculty 1 Art 1 0",
+            "term use U",
+            "term close T --yes",
+        ):
+            process = aulario(*command.split(), "--dir", directory)
+            output = process.stdout + process.stderr
+            assert process.returncode == 3, output
+            assert f"`aulario server {backup['name']} --dir {directory}`" in output, output
+            assert f"`aulario witness --dir {directory}`" in output, output
+
+
 def test_status_does_not_advise_starting_a_web_interface_that_is_running_but_silent(tmp_path: Path) -> None:
     with cluster(tmp_path / "c", "--faculties", 1, settings=SETTINGS, pages=True) as running:
         running.kill(read_process_ids(running.directory)["web"], signal.SIGSTOP)

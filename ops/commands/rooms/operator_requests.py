@@ -38,11 +38,12 @@ from ops.cluster.outage_advice import unreachable_cluster_advice
 from ops.commands.cluster.keys import parse_principal
 from ops.commands.terminal.exit_codes import INTERRUPTED, OK
 from ops.commands.terminal.options import require_valid_name
+from ops.commands.terminal.outage import print_outage
 from ops.commands.terminal.output import format_receipt, print_json
 from ops.commands.terminal.streams import report_outcome_if_stdout_fails
 from ops.commands.terminal.wrapping import echo, terminal_width
 from ops.config.cluster_options import ClusterOptions
-from ops.services.server_requests import exit_status_of, ignored_start_date_warning
+from ops.services.server_requests import exit_status_of, ignored_start_date_warning, is_unanswered
 from ops.text.formatting import format_count, printable_text
 from ops.text.output_formats import JSON
 from projections.rooms.commands import NOT_FREE, RELEASED
@@ -123,6 +124,8 @@ def send_and_print_reply(
             )
         else:
             echo("\n".join((*_reply_lines(request, answer, options, elapsed_ms, bool(details.lines)), *details.lines)))
+    if is_unanswered(answer) and exit_code != INTERRUPTED and options.output != JSON:
+        print_outage(options.cluster)
     if warning := ignored_start_date_warning(request, answer):
         echo(f"warning: {warning}", err=True)
     if isinstance(answer, TermClosedReply) and answer.term == config.current_term:

@@ -37,6 +37,7 @@ from ops.commands.rooms.options.meeting_times import print_notes
 from ops.commands.terminal.abbreviations import room_list
 from ops.commands.terminal.exit_codes import INTERRUPTED, OK
 from ops.commands.terminal.options import DATE, NAME, cluster_options
+from ops.commands.terminal.outage import print_outage
 from ops.commands.terminal.output import format_receipt, output_option, print_json
 from ops.commands.terminal.streams import report_outcome_if_stdout_fails
 from ops.commands.terminal.wrapping import echo
@@ -212,6 +213,8 @@ def _submit_request(cluster: ClusterOptions, booking: NewBooking, *, checks: boo
             advice = _connection_advice(config, faculty_id, response, cluster)
             denial = _denial_lines(cluster, faculty_id, request, response)
             echo("\n".join((*_result_lines(response, elapsed_ms, retry_command, advice, dates), *denial)))
+    if response.status == UNKNOWN and exit_code != INTERRUPTED and output != JSON:
+        print_outage(cluster)
     if response.status == ACCEPTED and (note := ignored_requirements_warning(request, response)):
         echo(note, err=True)
     if response.status == ACCEPTED and (request.fit or ANY).accounts:

@@ -43,11 +43,12 @@ from ops.commands.terminal.abbreviations import room_list
 from ops.commands.terminal.confirmation import ask_confirmation
 from ops.commands.terminal.exit_codes import INTERRUPTED, OK
 from ops.commands.terminal.listing import print_compact_table
+from ops.commands.terminal.outage import print_outage
 from ops.commands.terminal.output import print_table
 from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions
 from ops.config.command_lines import pasteable_command
-from ops.errors import REFUSED, UNREACHABLE, OperationError
+from ops.errors import REFUSED, UNREACHABLE, OperationError, PrimaryUnreachable
 from ops.lists.answers.meanings import Answers
 from ops.lists.courses.sections import SkippedRow
 from ops.lists.files.tables import DecodedFile
@@ -341,7 +342,7 @@ def _send_import_and_report(job: _TerminalImport, sender: Sender, cluster: Clust
     try:
         job.send(submission, is_unattended=job.skips_confirmation)
     except ImportInterrupted as error:
-        raise OperationError(f"{error}: run the same command again", error.kind) from None
+        raise PrimaryUnreachable(f"{error}: run the same command again", error.kind) from None
     except FacultyUnreachable as error:
         # Until a new cluster has had a primary, imports go through the faculties, which it may not need afterwards.
         if causes := describe_outage(cluster):
@@ -360,7 +361,10 @@ def _send_import_and_report(job: _TerminalImport, sender: Sender, cluster: Clust
     if job.mismatches:
         echo(f"{format_count(len(job.mismatches), 'request')} did not get the previewed result", err=True)
     _print_undo_command(submission, cluster)
-    return _exit_status(submission, report)
+    exit_status = _exit_status(submission, report)
+    if exit_status == UNREACHABLE:
+        print_outage(cluster)
+    return exit_status
 
 
 def _print_undo_command(submission: BulkSubmission, cluster: ClusterOptions) -> None:

@@ -20,7 +20,7 @@ from ops.commands.terminal.progress import progress_reporter
 from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions
 from ops.config.command_lines import pasteable_command
-from ops.errors import REFUSED, UNREACHABLE, USAGE, OperationError
+from ops.errors import REFUSED, UNREACHABLE, USAGE, OperationError, PrimaryUnreachable
 from ops.services.bookings.effect_records import meeting_texts
 from ops.services.imports.errors import ImportInterrupted
 from ops.services.imports.log_access import LocalImportLog
@@ -96,7 +96,7 @@ def undo_import(
             with progress_reporter("undoing changes") as report:
                 result = send_undo(log, Sender(cluster.load_configuration()), actor, preview, report)
         except ImportInterrupted as error:
-            raise OperationError(
+            raise PrimaryUnreachable(
                 f"the undo is incomplete: {error}; continue with {retry_command}", UNREACHABLE
             ) from None
         if result.had_continued:
