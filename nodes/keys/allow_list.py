@@ -93,6 +93,10 @@ class AllowList:
         """An error message for each file or directory that was ignored."""
         return tuple(str(problem.error) for problem in self._problems)
 
+    def find_missing(self, principals: Iterable[Principal]) -> list[Principal]:
+        """Return the principals that have no allowed key. Processes that depend on them wait."""
+        return [principal for principal in principals if self.newest(principal) is None]
+
     def explain_missing(self, principals: Iterable[Principal], remedy: str) -> str:
         """Return the end of an error message about principals that have no allowed key: the cause and the remedy.
 

@@ -90,12 +90,6 @@ def create_missing_keys(directory: Path, owners: Collection[Principal]) -> None:
             _create_keys(directory, owner, allow_list)
 
 
-def principals_without_allowed_key(directory: Path, owners: Iterable[Principal]) -> tuple[Principal, ...]:
-    """Return the principals that have no allowed key on this host. Processes that depend on them wait."""
-    allow_list = AllowList(directory)
-    return tuple(owner for owner in owners if allow_list.newest(owner) is None)
-
-
 def make_keys(directory: Path, owner: Principal, *, let_in: bool) -> PublicKeys:
     """Create keys for a principal that has no secret key on this host. Raises KeysError or OSError.
 

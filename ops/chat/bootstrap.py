@@ -151,8 +151,7 @@ def create_and_allow_keys(directory: Path, people: Collection[Principal]) -> Non
     A person who was removed earlier gets a new key, and the old one stays revoked. Raises KeysError or OSError.
     """
     create_missing_keys(directory, people)
-    allow_list = AllowList.load_trusted(directory)
-    for person in (person for person in people if allow_list.newest(person) is None):
+    for person in AllowList.load_trusted(directory).find_missing(people):
         if has_secret(directory, person):
             rotate_keys(directory, person, keep_old=False)
         else:

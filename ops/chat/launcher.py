@@ -11,7 +11,8 @@ from es.errors import EsError
 from nodes.chat.rpc_client import RequestFailed
 from nodes.config.cluster import CHAT
 from nodes.config.file import load
-from nodes.keys.key_management import create_missing_keys, principals_without_allowed_key
+from nodes.keys.allow_list import AllowList
+from nodes.keys.key_management import create_missing_keys
 from ops.chat.bootstrap import (
     GUESTS,
     ChatLocation,
@@ -48,7 +49,7 @@ def initialize_chat(cluster: RunningCluster, campus: Path, *, guests: bool) -> M
     config = load(config_path(directory), {}, {})
     try:
         create_missing_keys(config.keys, initial_principals(config))  # the chat's `up` may not have created them yet
-        guests = guests or not principals_without_allowed_key(config.keys, GUESTS)
+        guests = guests or not AllowList(config.keys).find_missing(GUESTS)
         people = asyncio.run(
             _await_unless_chat_exits(
                 cluster.supervisor, create_initial_groups_and_users(config, cluster.config, guests=guests)

@@ -314,7 +314,7 @@ def _check_keys(config: ClusterConfig, directory: Path) -> None:
     if config.security != CURVE:
         return
     allow_list = AllowList(config.keys)
-    if missing := [owner for owner in process_principals(config) if allow_list.newest(owner) is None]:
+    if missing := allow_list.find_missing(process_principals(config)):
         rotate = pasteable_command("keys rotate", [missing[0]], pasteable_option("--dir", directory))
         remedy = f"create one with `{rotate}`, or remove the process from aulario.toml"
         names = ", ".join(map(str, missing))

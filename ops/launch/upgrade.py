@@ -99,10 +99,9 @@ def finish(no_version_check: bool, principal: Principal, cluster: ClusterOptions
 
 def _note_missing_web_keys(config: ClusterConfig) -> None:
     allow_list = AllowList(config.keys)
-    for owner in web_principals(config):
-        if allow_list.newest(owner) is None:
-            remedy = f"to serve people on the machine of server {owner.name}, run this command there too"
-            echo(f"note: {allow_list.explain_missing([owner], remedy)}", err=True)
+    for owner in allow_list.find_missing(web_principals(config)):
+        remedy = f"to serve people on the machine of server {owner.name}, run this command there too"
+        echo(f"note: {allow_list.explain_missing([owner], remedy)}", err=True)
 
 
 def _require_current_versions(config: ClusterConfig) -> None:
