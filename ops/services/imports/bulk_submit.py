@@ -200,6 +200,8 @@ class BulkSubmission:
         faculty_ids = faculty_ids or {move.change.faculty_id for move in self._moves}
         if self.import_id or not self._sender.config.logged.is_active:
             return 0
+        if not faculty_ids and not self.preview.continuable:  # an unchanged nightly list needs no digest
+            return 0
         if self._is_own_export:
             digest = export_digest(self._file_sha256, self.preview.options)
         else:
