@@ -152,7 +152,7 @@ _OVERVIEW: Final = (
     stat(
         "Longest outage, 24 h",
         "The longest time for which no web interface could confirm its log with a primary, which an API booking needs "
-        "first. This includes the time in which Prometheus reached no interface. If you have stopped them for good, "
+        "first. This includes the time in which Prometheus reached no interface. If you no longer run any, "
         f"use `aulario prometheus --no-web`. The graph Outages shows when it happened. {_OUTAGE_LIMITS}",
         SECONDS,
         f"max_over_time({_OUTAGE}[24h])",

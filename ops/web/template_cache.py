@@ -1,7 +1,7 @@
 """Internal: keep compiled templates on disk, so that a web interface starts without compiling them.
 
-The files are executable code. They are loaded only if they and their folder belong to this process's user, and nobody
-else can write them. After any error, the template is compiled as if there were no cache.
+The files are executable code. They are loaded only if they and their folder belong to this process's user, and no
+other user can write them. After any error, the template is compiled as if there were no cache.
 """
 
 from __future__ import annotations
