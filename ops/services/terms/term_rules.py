@@ -62,21 +62,25 @@ def plan_draft(
 ) -> CommandPlan[RulesRequest] | None:
     """Make a new term a draft, which prevents bookings and mail until it is ready.
 
-    It gets the rules of the term `source`, without the names that its rooms lack. Returns None if the term has rules
-    or bookings by now, or if the log cannot store rules yet.
+    It gets the rules of the term `source`. Returns None if the term has rules or bookings by now, or if the log cannot
+    store rules yet.
     """
     has_bookings = next(iter(history.bookings(term)), None) is not None
     if history.rules(term) or has_bookings or not history.directory.allows_rules:
         return None
+    # An unused term for operators is hidden by default.
+    rules = copied_rules(history, source, catalog)._replace(open_to=OPERATORS, published=None)
+    return plan_rules(actor, term, rules._asdict())
+
+
+def copied_rules(history: RequestHistory, source: str, catalog: Catalog) -> TermRules:
+    """Return the rules of the term `source`, without the names that `catalog` lacks."""
     rules = history.rules(source) or _FIRST_RULES
     unmatched_names = rules.unmatched_names(catalog)
-    rules = rules._replace(
-        open_to=OPERATORS,
-        published=None,  # an unused term for operators is hidden
+    return rules._replace(
         request_rooms=tuple(name for name in rules.request_rooms if name not in unmatched_names),
         without_approval=tuple(name for name in rules.without_approval if name not in unmatched_names),
     )
-    return plan_rules(actor, term, rules._asdict())
 
 
 def propose_rules(history: RequestHistory) -> TermRules:

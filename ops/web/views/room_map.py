@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from datetime import date
 from functools import lru_cache, partial
-from itertools import groupby
+from itertools import chain, groupby
 from operator import itemgetter
 from typing import Final, NamedTuple
 from urllib.parse import urlencode
@@ -40,8 +40,10 @@ from projections.rooms.queries.overview import terms_on
 from projections.rooms.queries.placements import RoomClosure
 from projections.rooms.queries.request_schedules import BookedTimes, bookings_of, limited_closures, schedule_of
 from projections.rooms.queries.room_status import FREE, HELD, SHARED, TAKEN, RoomState
+from projections.rooms.queries.term_order import dated_terms, open_terms, upcoming_terms
 from projections.rooms.queries.timetable import TimetableExtent, timetable_extent
 from projections.rooms.queries.upcoming import today_if_running
+from projections.rooms.queries.years import is_year
 
 MOBILE = "mobile"
 """A display-only state for a classroom that serves as a lab."""
@@ -134,37 +136,61 @@ class RoomMapBuilder:
         )
 
     @property
+    def current_term(self) -> str:
+        return self._config.current_term
+
+    @property
     def default_term(self) -> str:
-        """The default term: the current term or, if that is closed, the newest open term."""
-        opened, configured_term = self._follower.history.terms, self._config.current_term
-        if configured_term not in opened or opened[configured_term].closed_seq is None:
-            return configured_term
-        return next(
-            (term_name for term_name, term in reversed(opened.items()) if term.closed_seq is None), configured_term
-        )
+        """The term for programs that name none: the current term or, if that is closed, preferably a published one."""
+        history, current = self._follower.history, self.current_term
+        if current not in history.terms or history.terms[current].closed_seq is None:
+            return current
+        newest_first = sorted(open_terms(history, current), key=lambda name: -history.terms[name].opened_seq)
+        candidates = (*upcoming_terms(history, current, time_zone.today()), *newest_first)
+        return next(chain(filter(history.is_published, candidates), newest_first), current)
 
     @property
     def preselected_term(self) -> str:
-        """The term that a page shows unless one is named: the default term or, once that has ended, a running term."""
-        calendar = self.calendar(self.default_term)
-        today = time_zone.today()
-        return self.terms_for_date(today)[0] if calendar and calendar.last < today else self.default_term
+        """The term for a page that has no date, and names no term."""
+        return self.terms_for_page()[0]
 
-    def terms_for_date(self, day: date) -> list[str]:
-        """Return the terms that answer a question about a date: those that contain it, or else the default term.
+    def terms_for_page(self, day: date | None = None) -> list[str]:
+        """Return all terms but years, best first. A page that names no term takes the first that its reader may see.
+
+        Terms that contain `day` come first, and then those that have not ended. Closed terms contain only past dates.
+        """
+        history, current, today = self._follower.history, self.current_term, time_zone.today()
+        names = []
+        if day is not None:
+            names += [name for name, calendar in dated_terms(history, current).items() if day in calendar]
+            names += terms_on(history, day, current, with_closed=day < today)
+        if current not in history.terms and not self.has_ended(current):
+            names.append(current)
+        names += upcoming_terms(history, current, today)
+        names.append(self.default_term)
+        names += [name for name in reversed(history.terms) if not is_year(history, name)]
+        return list(dict.fromkeys(names))
+
+    def has_ended(self, term: str) -> bool:
+        """Return whether a term is closed, or its last day is over."""
+        term_history = self._follower.history.terms.get(term)
+        if term_history is not None and term_history.closed_seq is not None:
+            return True
+        calendar = self.calendar(term)
+        return calendar is not None and calendar.last < time_zone.today()
+
+    def terms_for_date(self, day: date, *, with_years: bool = False) -> list[str]:
+        """Return the terms that answer a program's question about a date: those that contain it, or else the default.
 
         Closed terms count only for past dates.
         """
-        return terms_on(self._follower.history, day, self.default_term, with_closed=day < time_zone.today()) or [
-            self.default_term
-        ]
+        default, is_past = self.default_term, day < time_zone.today()
+        return terms_on(self._follower.history, day, default, with_closed=is_past, with_years=with_years) or [default]
 
     def term_for_times(self, times: str, default: str) -> str:
-        """Return the first open term that contains the dates of a search, or else `default`."""
-        opened = [
-            term_name for term_name, term in reversed(self._follower.history.terms.items()) if term.closed_seq is None
-        ]
-        for term in (default, *opened) if has_dated_meetings(times.strip()) else ():
+        """Return the first open term that contains the dates of a search, or else `default`. It is never a year."""
+        others = open_terms(self._follower.history, self.current_term)
+        for term in (default, *others) if has_dated_meetings(times.strip()) else ():
             if parse_times_input(times, self.calendar(term), get_translations("en")).hours:
                 return term
         return default

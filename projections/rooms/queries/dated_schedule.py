@@ -160,7 +160,7 @@ class DatedSchedule:
         if day not in self._terms_by_day:
             names = [self.term] if self.term in self._schedules_by_term and self.covers(day) else []
             if self.calendar is not None:
-                names += terms_on(self._history, day, self.term, with_closed=day < self._today)
+                names += terms_on(self._history, day, self.term, with_closed=day < self._today, with_years=True)
             self._terms_by_day[day] = [
                 self._schedules_by_term[name] for name in dict.fromkeys(names) if name in self._schedules_by_term
             ]

@@ -9,6 +9,7 @@ from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.availability import Availability, DayAvailability
 from projections.rooms.queries.pending_decisions import PendingDecisions, pending_decisions
+from projections.rooms.queries.years import is_year
 
 
 class Overview(NamedTuple):
@@ -30,10 +31,13 @@ class Overview(NamedTuple):
         return self.availability.calendar
 
 
-def terms_on(history: RequestHistory, day: date, preferred: str | None, *, with_closed: bool = False) -> list[str]:
+def terms_on(
+    history: RequestHistory, day: date, preferred: str | None, *, with_closed: bool = False, with_years: bool = False
+) -> list[str]:
     """Return the open terms whose dates contain `day`: `preferred` first, and then the others, newest first.
 
-    Every question about a date that names no term is answered from these. `with_closed` appends closed terms.
+    Every question about a date that names no term is answered from these. `with_closed` appends closed terms, and
+    `with_years` then appends years.
     """
     terms = []
     for term in reversed(history.terms.values()):
@@ -43,7 +47,9 @@ def terms_on(history: RequestHistory, day: date, preferred: str | None, *, with_
         if with_closed or term.closed_seq is None:
             terms.append(term)
     terms.sort(key=lambda term: (term.closed_seq is not None, term.name != preferred))
-    return [term.name for term in terms]
+    years = [term.name for term in terms if term.name != preferred and is_year(history, term.name)]
+    names = [term.name for term in terms if term.name not in years]
+    return [*names, *years] if with_years else names
 
 
 def current_term(history: RequestHistory, today: date, default: str) -> str:
