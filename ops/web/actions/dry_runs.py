@@ -1,4 +1,4 @@
-"""Rebuild the state from a local log in a child process, and dry-run a correction on it.
+"""Rebuild the state from a local log in a child process, and dry-run commands on it.
 
 The child is forked, because a new interpreter would take most of a second to start. It can open the logs because the
 web process never does. It must not use the read model, which another thread may have been changing during the fork.
@@ -6,8 +6,9 @@ web process never does. It must not use the read model, which another thread may
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import closing
+from typing import TypeVar
 
 from es.errors import EsError
 from es.log.base import LogHead
@@ -29,11 +30,21 @@ from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
 from ops.services.bookings.correction_effects import BookingCommand, DryRunResult, dry_run
 
 
-def dry_run_in_child(config: ClusterConfig, command: BookingCommand, history_head: LogHead) -> DryRunResult | None:
-    """Dry-run a correction on the state from `read_committed_state`. Return None if no local log is readable."""
+Outcome = TypeVar("Outcome")
 
-    def run_on_state() -> Iterator[DryRunResult]:
-        yield dry_run(read_committed_state(config, history_head), command, current_moment())
+
+def dry_run_in_child(config: ClusterConfig, command: BookingCommand, history_head: LogHead) -> DryRunResult | None:
+    """Dry-run a correction. Return None if no local log is readable."""
+    return run_on_state_in_child(config, history_head, lambda state: dry_run(state, command, current_moment()))
+
+
+def run_on_state_in_child(
+    config: ClusterConfig, history_head: LogHead, function: Callable[[Fold], Outcome]
+) -> Outcome | None:
+    """Call a function with the state from `read_committed_state`. Return None if no local log is readable."""
+
+    def run_on_state() -> Iterator[Outcome]:
+        yield function(read_committed_state(config, history_head))
 
     try:
         path = path_for_crash_message(local_log_directories(config))
