@@ -35,6 +35,7 @@ PRELOADED_MODULES = (
     "nodes.rooms.faculty.process",
     "nodes.rooms.server.process",
     "ops.commands.cluster.process_commands",
+    "ops.commands.rooms.catalog.closures",
     "ops.commands.rooms.catalog.corrections",
     "ops.commands.rooms.imports.request_file",
     "ops.commands.rooms.catalog.room_file_check",

@@ -331,7 +331,6 @@ MOVED: Final = {
     "ops.services.placement_fields": "ops.services.bookings.placement_fields",
     "ops.services.room_requests": "ops.services.bookings.room_requests",
     "ops.services.sender": "nodes.rooms.client.sender",
-    "ops.services.shared_closures": "ops.services.bookings.shared_closures",
     "ops.services.submit": "ops.services.bookings.submit",
     "ops.services.term_dates": "ops.services.terms.term_dates",
     "ops.services.term_rules": "ops.services.terms.term_rules",

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import shlex
 from itertools import count
 
 import pytest
@@ -484,7 +483,7 @@ def test_every_change_to_a_cross_listed_class_names_its_sections(browse, term, i
         assert "SCI101" in " ".join(page.texts("h1, #cross-listed")), action
 
 
-def test_room_of_two_terms_is_closed_after_the_move_that_the_refusal_names(site, book, browse, term, tmp_path):
+def test_closing_a_room_of_two_terms_moves_the_other_terms_meetings_first(site, book, browse, term, tmp_path):
     other = f"{term}-summer"
     site.run("term", "open", other, "--rooms", tmp_path / "rooms.csv", "--yes")
     site.run("term", "dates", other, "2026-10-19", "2026-12-18")
@@ -495,20 +494,14 @@ def test_room_of_two_terms_is_closed_after_the_move_that_the_refusal_names(site,
     close += "--from", "2026-10-19", "--until", "2026-10-23"
     refusal = aulario(*close, "--dir", site.cluster.directory)
     assert refusal.returncode == 1
-    [move] = [line for line in (refusal.stdout + refusal.stderr).splitlines() if "aulario room move" in line]
-    site.run(*shlex.split(move)[1:])
-    site.run(*close)
+    assert "Add --across-terms and --move" in refusal.stdout + refusal.stderr
+    assert f"Move one section of term {other}." in site.run(*close, "--across-terms")
 
     page = browse(f"/aulas/corregir?periodo={term}&accion=cerrar&desde=2026-11-02&hasta=2026-11-06", language="en")
     page.check(f"{term}-1")
     page.fill("Reason", "painting")
     page.submit()
-    form_url = page.url
-    page.click(f"Move term {other} out of {term}-1, November 4")
-    page.submit()
-    page.submit()
-    page.goto(form_url)
-    page.submit()
+    assert page.texts("#steps li")[0] == f"Move one section of term {other}."
     page.submit()
     assert page.text("#summary").startswith("Done.")
 

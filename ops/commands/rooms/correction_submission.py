@@ -24,7 +24,7 @@ from ops.commands.terminal.exit_codes import OK, describe_invalid_input
 from ops.commands.terminal.output import print_json
 from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions
-from ops.config.command_lines import pasteable_command, pasteable_option
+from ops.config.command_lines import pasteable_option
 from ops.config.time_zone import current_moment, today
 from ops.errors import REFUSED, OperationError
 from ops.services.bookings.attempts import Attempt
@@ -37,7 +37,6 @@ from ops.services.bookings.correction_effects import (
 )
 from ops.services.bookings.corrections import find_concurrent_changes
 from ops.services.bookings.effect_records import effects_to_json
-from ops.services.bookings.shared_closures import moves_needed_in_other_terms
 from ops.services.plans import Actor, CommandPlan, ReadHistory
 from ops.services.server_requests import command_to_request
 from ops.services.terms.term_dates import find_term_calendar
@@ -92,14 +91,14 @@ class CorrectionDraft(NamedTuple):
     """A correction, its term's calendar, and the command line that retries it.
 
     `problem` says why the command is empty. A retry can still send it: if the first attempt was applied, the servers
-    look up its result by id. `during_option` is the option `--during` as it was given.
+    look up its result by id. `remaining_closures` describes the closures of other terms that a reopening leaves.
     """
 
     command: CorrectPlacements | Release
     retry_command: str
     calendar: TermCalendar | None
     problem: str = ""
-    during_option: str = ""
+    remaining_closures: Sequence[str] = ()
 
     @staticmethod
     def from_plan(
@@ -203,16 +202,22 @@ def _build_reply_details(
 ) -> ReplyDetails:
     details = build_effect_details(effects, output)
     closures = () if isinstance(draft.command, Release) else closures_in_words(draft.command, draft.calendar, ENGLISH)
-    lines = [*(printable_text(f"rooms        {text}") for text in closures), *details.lines]
+    # "Open" would be untrue of a room that another term keeps closed.
+    lines = [printable_text(f"rooms        {text}") for text in draft.remaining_closures or closures]
+    return add_rejected_requests(details._replace(lines=[*lines, *details.lines]), rejected_requests)
+
+
+def add_rejected_requests(details: ReplyDetails, rejected_requests: Sequence[RejectedRequest]) -> ReplyDetails:
     if not rejected_requests:
-        return details._replace(lines=lines)
+        return details
+    lines = list(details.lines)
     for number, name, owner in rejected_requests:
         lines.append(printable_text(f"rejects      request {number} of {owner}: {name}"))
     return ReplyDetails({**details.fields, "rejected_requests": [each._asdict() for each in rejected_requests]}, lines)
 
 
 def _explain_refusal(refusal: Res | Result, draft: CorrectionDraft, sender: SubmissionOptions) -> Iterator[str]:
-    """Yield the lines that follow a refusal: the sections that changed or have no room, or the moves to make first."""
+    """Yield the lines that follow a refusal: the sections that changed or have no room, and the remedy."""
     command, reason = draft.command, refusal.reason
     if refusal.code == OVERTAKEN and command.read_seq:
         if history := local_log(sender.cluster).after(None):
@@ -221,20 +226,17 @@ def _explain_refusal(refusal: Res | Result, draft: CorrectionDraft, sender: Subm
     if isinstance(command, Release):
         return
     if isinstance(reason, DetailedReason) and reason.code == ReasonCode.ROOM_IN_OTHER_TERM and command.closes:
-        yield "First move the other term's meetings, then close the room again:"
-        for term, room, first, last in moves_needed_in_other_terms(local_log(sender.cluster).stored(), command):
-            scope = pasteable_option("--term", term), f"--from {first} --until {last}", draft.during_option
-            sent_by = (
-                pasteable_option("--reason", command.reason),
-                sender.cluster.cluster_flag,
-                principal_retry_option(sender.principal),
-            )
-            yield printable_text(f"  {pasteable_command('room move', (room,), *scope, *sent_by)}")
+        yield "Nothing was changed. Add --across-terms and --move to move the other term's meetings too."
+    yield from describe_missing_rooms(reason, may_leave_unplaced=not command.amendments)
+
+
+def describe_missing_rooms(reason: str | None, *, may_leave_unplaced: bool) -> Iterator[str]:
+    """Yield the sections for which a refused correction found no room, and the remedy."""
     if isinstance(reason, DetailedReason) and reason.code == ReasonCode.NO_OTHER_ROOM:
         if isinstance(names := reason.values.get("sections"), list | tuple):
             yield from (printable_text(f"no room      {name}") for name in names)
         result = "take the seats that are free" if "people" in reason.values else "leave those meetings without a room"
-        remedy = "" if command.amendments else f" Add --allow-unplaced to {result}."
+        remedy = f" Add --allow-unplaced to {result}." if may_leave_unplaced else ""
         yield f"Nothing was changed.{remedy}"
 
 

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import date
 from typing import Final, NamedTuple, TypeAlias
 
-from es.machine import Accepted
+from es.machine import Accepted, Event
 from es.replication.fold import Fold
 from ops.services.bookings.corrections import SectionKey
 from projections.rooms.commands import (
@@ -57,8 +57,7 @@ class DryRunResult(NamedTuple):
 
 def dry_run(state: Fold, command: BookingCommand, now: Moment | None = None) -> DryRunResult:
     """Try a command on `state`. This may change it, so it must be a copy that the caller has rebuilt from the log."""
-    machine = state.machines[NAME]
-    assert isinstance(machine, RoomsMachine)
+    machine = rooms_machine(state)
     preview = preview_change(machine, command, None if now is None else now.day, now)
     answer, effects, rejected_requests = preview.answer, preview.effects, preview.rejected_requests
     reported_keys = _sections_always_reported(command)
@@ -68,9 +67,7 @@ def dry_run(state: Fold, command: BookingCommand, now: Moment | None = None) -> 
     unplaced_by_section = {effect.key: effect.unplaced for effect in effects if effect.unplaced is not None}
     if not unplaced_by_section or not isinstance(command, CorrectPlacements):
         return DryRunResult(answer, effects, {}, rejected_requests)
-    if isinstance(decision := machine.decide_at(command, 0, now), Accepted):
-        for seq, event in enumerate(decision.events, start=state.seq + 1):
-            machine.evolve(event, seq, 0)
+    apply_command(state, command, now)
     term, alternatives = machine.inventory.terms[command.term], {}
     free_rooms = FreeRooms(term)
     catalog = term.catalog
@@ -83,6 +80,25 @@ def dry_run(state: Fold, command: BookingCommand, now: Moment | None = None) -> 
         usable = sorted((room for room in rooms if allows_labs or room.kind != LAB), key=lambda room: -room.seats)
         alternatives[faculty_id, transaction_id] = usable[:ALTERNATIVES_MAX]
     return DryRunResult(answer, effects, alternatives, rejected_requests)
+
+
+def rooms_machine(state: Fold) -> RoomsMachine:
+    machine = state.machines[NAME]
+    assert isinstance(machine, RoomsMachine)
+    return machine
+
+
+def apply_command(state: Fold, command: object, now: Moment | None) -> object:
+    """Decide a command on a copy of the state, apply its events, and return its reply."""
+    decision = rooms_machine(state).decide_at(command, 0, now)
+    if isinstance(decision, Accepted):
+        apply_events(state, decision.events)
+    return decision.answer
+
+
+def apply_events(state: Fold, events: Iterable[Event]) -> None:
+    for seq, event in enumerate(events, start=state.seq + 1):
+        rooms_machine(state).evolve(event, seq, 0)
 
 
 def applied_effects(

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Iterator, Sequence, Set
+from itertools import product
 
 from ops.services.bookings.corrections import CorrectionBuilder
 from projections.rooms.commands import Change, PlacementChange
@@ -20,22 +22,25 @@ from projections.rooms.domain.placements import (
     whole_meetings,
 )
 from projections.rooms.domain.requested_dates import all_day_times
+from projections.rooms.domain.shared_rooms import translate_room_mask
 from projections.rooms.domain.term_calendar import is_weekly, times_within_term
 from projections.rooms.history.booking import Booking
-from projections.rooms.queries.room_uses import uses_in_other_terms
+from projections.rooms.history.store import TermRoomHistory
+from projections.rooms.queries.room_uses import overlapping_terms, uses_in_other_terms
 
 
 def moves_back_to_reopened_rooms(
-    corrections: CorrectionBuilder, rooms: Sequence[str]
+    corrections: CorrectionBuilder, rooms: Sequence[str], *, in_all_terms: bool = False
 ) -> tuple[Change | PlacementChange, ...]:
     """Return the changes that move displaced sections back into rooms that reopen within the corrections' scope.
 
     A meeting stays where it is if its old room remains closed for part of it or has another occupant, if the
-    section has outgrown that room, or if the meeting's time has changed since.
+    section has outgrown that room, or if the meeting's time has changed since. `in_all_terms` means that the other
+    terms reopen the rooms too.
     """
     if corrections.query is None:
         return ()
-    reopening = _Reopening(corrections, rooms)
+    reopening = _Reopening(corrections, rooms, in_all_terms)
     bookings = corrections.history.revised_bookings(corrections.base_command.term, corrections.seq)
     # Sections compete for the reopened times, and the first that was displaced returns first.
     bookings.sort(key=lambda booking: booking.revision_seqs[:1])
@@ -43,7 +48,7 @@ def moves_back_to_reopened_rooms(
 
 
 class _Reopening:
-    def __init__(self, corrections: CorrectionBuilder, rooms: Sequence[str]) -> None:
+    def __init__(self, corrections: CorrectionBuilder, rooms: Sequence[str], in_all_terms: bool) -> None:
         self._correction_builder = corrections
         self._history = corrections.history
         self._seq = corrections.seq
@@ -62,7 +67,8 @@ class _Reopening:
                 self._mark_occupied(room, dated_times.times)
         for use in uses_in_other_terms(self._history, term, self._seq):
             for position in positions_in(use.rooms):
-                self._mark_occupied(ids[position], use.times)
+                is_lifted = in_all_terms and use.holder is None and ids[position] in parts
+                self._mark_occupied(ids[position], use.times - scope if is_lifted else use.times)
         # For each event that closed one of the rooms: the times of that closure which end now, by room.
         self._lifted_closures_by_seq: dict[int, dict[str, Times]] = {}
         ending_times = {room: closed_times.get(room, NEVER) & scope for room in parts}
@@ -72,6 +78,33 @@ class _Reopening:
                     self._lifted_closures_by_seq.setdefault(seq, {})[room] = ending_times[room] & times
                 else:
                     ending_times[room] -= times
+        if in_all_terms:
+            self._add_closures_of_other_terms(term, parts, scope)
+
+    def _add_closures_of_other_terms(self, term: TermRoomHistory, parts: Set[str], scope: Times) -> None:
+        """Add the corrections that vacated the rooms for another term's closure: earlier ones with its reason."""
+        calendar = self._correction_builder.calendar
+        seqs_by_reason = defaultdict[str, set[int]](set)
+        for booking in self._history.revised_bookings(term.name, self._seq):
+            for seq in booking.revision_seqs:
+                seqs_by_reason[self._reason_of(seq)].add(seq)
+        for other in overlapping_terms(self._history, term, self._seq):
+            other_calendar = other.calendar_at(self._seq)
+            assert calendar is not None and other_calendar is not None
+            closed_times = other.closures_at(self._seq)
+            for change in other.closure_changes:
+                remaining_times = closed_times.get(change.room, NEVER) & change.scope if change.closes else NEVER
+                times = other_calendar.convert_to_calendar(remaining_times, calendar) & scope
+                positions = positions_in(translate_room_mask(1 << change.room, other.catalog, term.catalog))
+                rooms = parts & set(term.catalog.names(tuple(positions)))
+                for seq, room in product(seqs_by_reason[self._reason_of(change.seq)], rooms):
+                    if times and seq < change.seq:
+                        lifted_times = self._lifted_closures_by_seq.setdefault(seq, {})
+                        lifted_times[room] = lifted_times.get(room, NEVER) | times
+
+    def _reason_of(self, seq: int) -> str:
+        summary = self._history.event_summary(seq)
+        return "" if summary is None else str(dict(summary.body).get("reason", ""))
 
     def changes_for_section(self, booking: Booking) -> Iterator[Change | PlacementChange]:
         seqs = [seq for seq in reversed(booking.revision_seqs) if seq in self._lifted_closures_by_seq]

@@ -29,7 +29,6 @@ from ops.log.reader import (
 from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
 from ops.services.bookings.correction_effects import BookingCommand, DryRunResult, dry_run
 
-
 Outcome = TypeVar("Outcome")
 
 

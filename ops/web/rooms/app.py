@@ -88,7 +88,7 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
             *imports.build_routes(config, directory, follower, map_builder, uploads),
             *edit_booking.build_routes(follower, previews),
             *instructors.build_routes(follower, previews),
-            *corrections.build_routes(follower, map_builder, commands, previews),
+            *corrections.build_routes(config, follower, map_builder, commands, previews),
             *correction_preview.build_routes(follower, previews, commands),
             *request_actions.build_routes(follower, commands),
             *dismissal.build_routes(follower, commands),

@@ -36,6 +36,7 @@ from projections.rooms.domain.limits import ROOMS_MAX
 from projections.rooms.domain.meeting_times import Hours, weeks_in
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.queries.availability import Availability
+from projections.rooms.queries.other_closures import closures_of_other_terms
 from projections.rooms.queries.overview import terms_on
 from projections.rooms.queries.placements import RoomClosure
 from projections.rooms.queries.request_schedules import BookedTimes, bookings_of, limited_closures, schedule_of
@@ -95,6 +96,7 @@ class RoomMap(NamedTuple):
     - `is_over`: whether the term is closed; the map then shows the final state
     - `hours`: if set, states refer to these times, and a room that is occupied then but not all week is SHARED
     - `today`: if set, the term is running, and the map describes it from this day on
+    - `other_closures`: the closures that years and overlapping terms store
     """
 
     term: str
@@ -104,10 +106,12 @@ class RoomMap(NamedTuple):
     hours: Hours = ()
     calendar: TermCalendar | None = None
     today: date | None = None
+    other_closures: Sequence[RoomClosure] = ()
 
     def partial_closures(self) -> list[RoomClosure]:
         """Return the closures that cover only some dates or hours."""
-        return [cell.closure for cell in self.cells if cell.closure]
+        closures = [cell.closure for cell in self.cells if cell.closure]
+        return list(dict.fromkeys((*closures, *self.other_closures)))
 
     def count_by_state(self) -> Mapping[str, int]:
         """Count the rooms in each state, and under MOBILE the classrooms used as labs."""
@@ -252,10 +256,15 @@ class RoomMapBuilder:
         if term in self._follower.history.terms:
             is_over = seq is None and self._follower.history.terms[term].closed_seq is not None
             closures = limited_closures(self._follower.history, term, seq, None if weeks_in(hours) else today)
+            other_closures = self._other_closures(term) if seq is None else []
+            closures = {**{closure.room: closure for closure in other_closures}, **closures}
             cells = self._build_cells(self._room_states(term, today, seq, hours), closures)
-            return RoomMap(term, cells, True, is_over, hours, calendar=self.calendar(term), today=today)
+            return RoomMap(term, cells, True, is_over, hours, self.calendar(term), today, other_closures)
         cells = [RoomCell(room, FREE, False, None, None) for room in self._catalog.single_rooms]
         return RoomMap(term, cells, has_begun=False, hours=hours, calendar=self.calendar(term))
+
+    def _other_closures(self, term: str) -> list[RoomClosure]:
+        return [closure for _, closure in closures_of_other_terms(self._follower.history, term, time_zone.today())]
 
     def bookings(self, room_map: RoomMap, rooms: Collection[str] | None = None) -> Mapping[str, Sequence[BookedTimes]]:
         """Return the bookings of each occupied room, or of those among `rooms`, in weekly order.
@@ -301,10 +310,8 @@ class RoomMapBuilder:
         history = self._follower.history
         if (term_history := history.terms.get(term)) is None:
             return 0
-        closures = [
-            (closure.room, closure.when.times, closure.seq)
-            for closure in limited_closures(history, term, today=self._first_day_to_show(term)).values()
-        ]
+        own_closures = limited_closures(history, term, today=self._first_day_to_show(term)).values()
+        closures = [(each.room, each.when.times, each.seq) for each in (*own_closures, *self._other_closures(term))]
         return crc32(repr((term_history.catalog_change_seqs, term_history.date_change_seqs, closures)).encode())
 
     def _room_states(

@@ -6,6 +6,7 @@ import click
 
 from ops.commands.terminal.lazy_group import LazyGroup
 
+_CLOSURES = "ops.commands.rooms.catalog.closures"
 _CORRECTIONS = "ops.commands.rooms.catalog.corrections"
 
 
@@ -13,10 +14,10 @@ _CORRECTIONS = "ops.commands.rooms.catalog.corrections"
     cls=LazyGroup,
     lazy={
         "check": "ops.commands.rooms.catalog.room_file_check:check",
-        "close": f"{_CORRECTIONS}:close",
+        "close": f"{_CLOSURES}:close",
         "list": "ops.commands.rooms.catalog.room_list:list_rooms",
         "move": f"{_CORRECTIONS}:move",
-        "reopen": f"{_CORRECTIONS}:reopen",
+        "reopen": f"{_CLOSURES}:reopen",
         "swap": f"{_CORRECTIONS}:swap",
         "undo": f"{_CORRECTIONS}:undo",
         "use": "ops.commands.rooms.catalog.room_use:use",

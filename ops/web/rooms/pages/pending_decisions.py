@@ -73,20 +73,26 @@ def user_faculty_ids(person: SignedInUser | None) -> set[int]:
 
 def pending_decision_groups(
     history: RequestHistory,
-    overview: Overview,
+    overviews: Sequence[Overview],
     person: SignedInUser | None,
     faculty_ids: set[int],
     unfolded: str,
     page: int,
     translate: Translations,
 ) -> Iterator[DecisionGroup]:
-    """Yield the groups that have rows. The group of kind `unfolded` has a page of rows, the others only a few."""
-    closures = overview.pending.closures
-    sections_by_kind: dict[str, list[PendingSection]] = {kind: [] for kind in (*KINDS, ACCEPTED_OVER_CAPACITY)}
-    for section in overview.pending.sections:
-        if not faculty_ids or section.faculty_id in faculty_ids:
-            is_accepted = is_accepted_over_capacity(history, section, overview.today)
-            sections_by_kind[ACCEPTED_OVER_CAPACITY if is_accepted else section.kind].append(section)
+    """Yield the groups that have rows. The group of kind `unfolded` has a page of rows, the others only a few.
+
+    The first overview is that of the term on the page.
+    """
+    closures = [closure for overview in overviews for closure in overview.pending.closures]
+    sections_by_kind: dict[str, list[tuple[Overview, PendingSection]]] = {
+        kind: [] for kind in (*KINDS, ACCEPTED_OVER_CAPACITY)
+    }
+    for overview in overviews:
+        for section in overview.pending.sections:
+            if not faculty_ids or section.faculty_id in faculty_ids:
+                is_accepted = is_accepted_over_capacity(history, section, overview.today)
+                sections_by_kind[ACCEPTED_OVER_CAPACITY if is_accepted else section.kind].append((overview, section))
     for kind, sections in sections_by_kind.items():
         total = len(closures if kind == CLOSED_ROOM else sections)
         if not total:
@@ -94,11 +100,11 @@ def pending_decision_groups(
         first = min(page - 1, (total - 1) // PAGE_ROWS) * PAGE_ROWS
         visible = slice(first, first + PAGE_ROWS) if kind == unfolded else slice(NAMED)
         if kind == CLOSED_ROOM:
-            rows = [_closure_row(overview.term, closure, person, translate) for closure in closures[visible]]
+            rows = [_closure_row(overviews[0].term, closure, person, translate) for closure in closures[visible]]
             yield DecisionGroup(kind, sum(len(closure.rooms) for closure in closures), total, rows)
         else:
-            rows = [_section_row(history, overview, section, person, translate) for section in sections[visible]]
-            yield DecisionGroup(kind, total, total, rows, sum(bool(section.free_rooms) for section in sections))
+            rows = [_section_row(history, *entry, person, translate) for entry in sections[visible]]
+            yield DecisionGroup(kind, total, total, rows, sum(bool(section.free_rooms) for _, section in sections))
 
 
 def _section_row(

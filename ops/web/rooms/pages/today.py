@@ -30,11 +30,13 @@ from ops.web.routes import Access, PageRoute
 from ops.web.server import get_site_context, render_template, translations_for
 from ops.web.sessions import current_user
 from ops.web.shared_refreshes import REFRESH_HEADER
-from ops.web.views.links import free_rooms_url
+from ops.web.views.links import BOOKING_PATH, free_rooms_url, url_with_query
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.domain.term_calendar import InvalidDates, parse_date
 from projections.rooms.queries.availability import DayAvailability
-from projections.rooms.queries.overview import Overview, current_term, nearest_day
+from projections.rooms.queries.overview import Overview, nearest_day
+from projections.rooms.queries.term_order import upcoming_terms
+from projections.rooms.queries.years import open_years
 
 PATH: Final = "/hoy"
 BUILDINGS_SHOWN: Final = 12
@@ -53,6 +55,16 @@ def build_routes(
     history = follower.history
     cache = OverviewCache(follower.history, config)
 
+    def load_overview(request: Request, term: str, now: datetime) -> Overview:
+        frame = get_site_context(request).hub.current_cursor if REFRESH_HEADER in request.headers else None
+        quarter = now.hour * 60 + now.minute // 15 * 15  # an exact time would defeat the cache
+        return cache.get(term, now.date(), frame, quarter)
+
+    def load_years(request: Request, shown_term: str, now: datetime) -> list[Overview]:
+        """Return the overviews of the years that have not ended. Their decisions are listed with those of any term."""
+        years = [name for name, calendar in open_years(history).items() if now.date() <= calendar.last]
+        return [load_overview(request, name, now) for name in years if name != shown_term]
+
     def load_overview_and_day(request: Request, now: datetime) -> tuple[Overview, DayAvailability]:
         """Return the overview of the requested term, and the availability on the requested date."""
         params = request.query_params
@@ -61,12 +73,10 @@ def build_routes(
             day = parse_date(params["fecha"]) if params.get("fecha") else None
         except InvalidDates:
             raise HTTPException(400, translate("today.bad_date", text=params["fecha"][:20])) from None
-        term = params.get("periodo") or current_term(history, day or now.date(), map_builder.default_term)
+        term = params.get("periodo") or map_builder.terms_for_page(day or now.date())[0]
         if not map_builder.has_term(term):
             raise HTTPException(404, translate("rooms.no_term", term=term))
-        frame = get_site_context(request).hub.current_cursor if REFRESH_HEADER in request.headers else None
-        quarter = now.hour * 60 + now.minute // 15 * 15  # an exact time would defeat the cache
-        overview = cache.get(term, now.date(), frame, quarter)
+        overview = load_overview(request, term, now)
         if day is None:
             return overview, overview.day
         if day != nearest_day(overview.calendar, day):
@@ -83,7 +93,9 @@ def build_routes(
         number = max(_parse_optional_int(params.get("pagina", "")) or 1, 1)
         is_running = overview.has_requests and not overview.is_closed and overview.day.day == overview.today
         unfolded = params.get("ver", "")
-        groups = list(pending_decision_groups(history, overview, person, faculty_ids, unfolded, number, translate))
+        overviews = [overview, *load_years(request, overview.term, now)]
+        upcoming = upcoming_terms(history, config.current_term, now.date())
+        groups = list(pending_decision_groups(history, overviews, person, faculty_ids, unfolded, number, translate))
         return render_template(
             request,
             "rooms/today.html",
@@ -93,6 +105,9 @@ def build_routes(
             term_line=term_position_in_words(overview, translate),
             in_words=partial(_date_title, translate),
             hour=now.hour if is_running else None,
+            ended_term=config.current_term if map_builder.has_ended(config.current_term) else "",
+            next_term=next(iter(upcoming), ""),
+            book_url=url_with_query(BOOKING_PATH, {"periodo": params.get("periodo", "")}),
             groups=[group for group in groups if not group.is_decided],
             decided_groups=[group for group in groups if group.is_decided],
             faculty_names=[name for faculty_id, name in history.faculties.items() if faculty_id in faculty_ids],

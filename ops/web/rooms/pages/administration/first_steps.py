@@ -11,6 +11,7 @@ from ops.web.authentication import SignedInUser
 from ops.web.views.links import RULES_PATH, url_with_query
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.years import is_year
 
 TRIAL_REQUESTS_MAX: Final = 20
 """A term with more requests than this has its courses, even if programs sent them one at a time."""
@@ -30,7 +31,7 @@ def first_steps(
 ) -> Sequence[SetupStep]:
     """Return all steps of an open term while any of them remains. Only operators can take them."""
     is_closed = term in history.terms and history.terms[term].closed_seq is not None
-    if is_closed or operator_principal(person) is None:
+    if is_closed or is_year(history, term) or operator_principal(person) is None:
         return ()
     query = {"periodo": term}
     steps = [

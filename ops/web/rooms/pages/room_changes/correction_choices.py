@@ -14,7 +14,7 @@ from ops.web.views.room_map import RoomMap, RoomMapBuilder
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.periods import ALWAYS, union
 from projections.rooms.queries.placements import Occupant
-from projections.rooms.queries.room_status import FREE, SHARED, TAKEN
+from projections.rooms.queries.room_status import CLOSED, FREE, SHARED, TAKEN
 
 
 class RoomChoices(NamedTuple):
@@ -47,9 +47,13 @@ def room_choices(
         for closure in closures
         if not closure.when.covers_all_times
     }
+    for closure in current_map.other_closures:
+        text = append_date_limits(translate("correct.closed"), closure.when, translate)
+        dates[closure.room] = "; ".join(filter(None, (dates.get(closure.room), text)))
     if action == REOPEN:
         scope = builder.date_scope.times
         offered = {closure.room: "" for closure in closures if closure.when.times.overlaps(scope)}
+        offered |= {closure.room: "" for closure in current_map.other_closures}
         return RoomChoices(offered, dates, {}, {})
     rooms = {cell.room.id: cell.room for cell in current_map.cells}
     if action == MOVE:
@@ -60,7 +64,9 @@ def room_choices(
                 capacity_warnings[room] = warning
         return RoomChoices(dict.fromkeys(free_rooms, ""), dates, capacity_warnings, {})
     if action == CLOSE:
-        offered = {cell.room.id: "" for cell in current_map.cells if cell.state in (FREE, TAKEN, SHARED)}
+        # A room that is closed for the rest of the term can still be closed beyond it.
+        states = (FREE, TAKEN, SHARED, CLOSED) if current_map.calendar else (FREE, TAKEN, SHARED)
+        offered = {cell.room.id: "" for cell in current_map.cells if cell.state in states}
         return RoomChoices(offered, dates, {}, _requests_with_hours_by_room(builder, rooms))
     offered, capacity_warnings = _swap_choices(builder, rooms, departing_occupants, translate)
     return RoomChoices(offered, dates, capacity_warnings, {})

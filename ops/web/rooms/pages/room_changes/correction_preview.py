@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from functools import partial
-from typing import NamedTuple
 from urllib.parse import urlsplit
 from uuid import uuid4
 
@@ -23,7 +22,7 @@ from nodes.rooms.principals import principal
 from nodes.rooms.wire.schema import Res, TermChangeReply
 from ops.config.time_zone import current_moment, today
 from ops.services.bookings.attempts import Attempt
-from ops.services.bookings.correction_effects import applied_effects, with_alternative_room
+from ops.services.bookings.correction_effects import applied_effects
 from ops.services.bookings.correction_scope import CorrectionScope
 from ops.services.bookings.corrections import find_concurrent_changes, room_search
 from ops.services.bookings.undo import plan_undo
@@ -32,15 +31,11 @@ from ops.text.actors import actor_in_words
 from ops.text.corrections import (
     closures_in_words,
     correction_times,
-    section_rooms_in_words,
-    section_state_in_words,
 )
-from ops.text.dates import date_in_words, dates_in_words
-from ops.text.effects import crowding_in_words, effect_sentences, meeting_days_in_words, schedule_changes_in_words
+from ops.text.dates import date_in_words
+from ops.text.effects import effect_sentences, meeting_days_in_words
 from ops.text.events import event_in_words
-from ops.text.meeting_times import hours_in_words
 from ops.text.placements import append_date_limits
-from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
 from ops.web.actions.commands import CLOSE, REOPEN, CommandSender, principal_for_release
 from ops.web.actions.page_action import PageAction
@@ -57,7 +52,12 @@ from ops.web.actions.unconfirmed_corrections import (
 )
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
-from ops.web.rooms.pages.room_changes.section_details import section_details_in_words
+from ops.web.rooms.pages.room_changes.affected_sections import (
+    AffectedSectionRow,
+    affected_section_rows,
+    outcome_sentences,
+    with_chosen_rooms,
+)
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import signed_in_user
@@ -67,32 +67,13 @@ from ops.web.views.links import MEETING_PATH, day_url, undo_url, url_with_query
 from ops.web.views.localization import blocking_request, redirect_with_refusal, refusal_in_words
 from ops.web.views.selected_meeting import require_booking_from_url
 from projections.rooms.commands import OVERTAKEN, CorrectPlacements
-from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.dated_times import DatedTimes
-from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.periods import ALWAYS
 from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.events import Corrected
 from projections.rooms.queries.effects import effects_of_event
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.undo import MeetingsEnded, UndoRefused, is_made_by, meetings_ended_since
-
-
-class AffectedSectionRow(NamedTuple):
-    """A section in a preview. `field` names the form field in which the user may choose one of `alternatives`."""
-
-    request: int
-    name: str
-    needs: str
-    former_rooms: str
-    new_rooms: Sequence[str]
-    unplaced_dates: str
-    warning: str
-    field: str
-    alternatives: Sequence[Room]
-    changes: Sequence[str]
-    lost_rooms: str | None
-    only_adds_rooms: bool
 
 
 def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandSender) -> Sequence[PageRoute]:
@@ -118,7 +99,7 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
             return _render_meeting_preview(request, pending_correction, previews, may_undo=may_undo)
         command = pending_correction.command
         calendar = pending_correction.calendar
-        rows = list(_affected_section_rows(pending_correction, translate))
+        rows = list(affected_section_rows(pending_correction, translate))
         return render_template(
             request,
             "rooms/correction_preview.html",
@@ -129,8 +110,7 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
             reason_readers=previews.reason_readers(pending_correction),
             scope_note=_scope_note(command, translate),
             closures=list(closures_in_words(command, calendar, translate)),
-            unplaced=[row for row in rows if row.unplaced_dates],
-            placed=[row for row in rows if not row.unplaced_dates],
+            rows=rows,
             moving=sum(bool(row.new_rooms) for row in rows),
             summary=list(_summary_sentences(pending_correction, rows, translate)),
             has_effect=_has_effect(pending_correction),
@@ -319,22 +299,11 @@ def _scope_note(command: CorrectPlacements, translate: Translations) -> str:
     return translate("preview.whole_term")
 
 
-def _room_field_name(index: int) -> str:
-    return f"aula-{index}"
-
-
 def _apply_form_choices(pending_correction: PendingCorrection, form: FormData) -> CorrectPlacements:
     """Return the previewed correction with the user's choices: whether sections return, and alternative rooms."""
-    command = pending_correction.command
     if pending_correction.origin.kind == REOPEN and not form.get("vuelven"):
-        return command._replace(changes=())
-    for index, section in enumerate(pending_correction.sections):
-        if room := str(form.get(_room_field_name(index), "")):
-            offered = pending_correction.alternatives.get(section.key, ())
-            if section.unplaced is None or all(alternative.id != room for alternative in offered):
-                raise HTTPException(400)
-            command = with_alternative_room(command, section, room)
-    return command
+        return pending_correction.command._replace(changes=())
+    return with_chosen_rooms(pending_correction, form)
 
 
 def _has_effect(pending_correction: PendingCorrection) -> bool:
@@ -347,68 +316,16 @@ def _has_effect(pending_correction: PendingCorrection) -> bool:
 def _summary_sentences(
     pending_correction: PendingCorrection, rows: Sequence[AffectedSectionRow], translate: Translations
 ) -> Iterator[Markup]:
-    """Yield the sentences below the title. A section that lacks a room for any meeting counts as unplaced only."""
+    """Yield the sentences below the title."""
     if pending_correction.result_seq == 0:
         yield translate.translate_html("preview.unchanged")
         return
-    kind, is_done = pending_correction.origin.kind, pending_correction.result_seq is not None
-    tense = "done" if is_done else "planned"
-    unplaced_count = sum(bool(row.unplaced_dates) for row in rows)
-    moving = sum(bool(row.new_rooms) and not row.unplaced_dates for row in rows)
-    unseated = sum(section.unseated for section in pending_correction.sections)
+    kind = pending_correction.origin.kind
+    is_done = pending_correction.result_seq is not None
     if is_done:
         yield translate.translate_html("preview.applied")
     if pending_correction.ignored_today:
         yield translate.translate_html("preview.ignored_today")
-    if kind == REOPEN and rows and not is_done:
-        yield translate.translate_html("preview.may_return", count=len(rows))
-    elif moving or not (unplaced_count or unseated):
-        yield translate.translate_html(f"preview.{tense}.moving", count=moving)
-    if unplaced_count:
-        yield translate.translate_html(f"preview.{tense}.unplaced", count=unplaced_count)
-    if unseated:
-        yield translate.translate_html("preview.unseated", count=unseated)
+    yield from outcome_sentences(kind, rows, pending_correction.sections, translate, is_done=is_done)
     if not (is_done or pending_correction.is_sent):
         yield translate.translate_html("preview.not_yet")
-
-
-def _new_rooms(section: BookingEffect, translate: Translations) -> list[str]:
-    """Return each room that a section gets, with its dates."""
-    rooms: dict[str, DatedTimes] = {}
-    for _, destination, dated_times in section.room_changes:
-        if destination is not None:
-            rooms[destination] = dated_times._replace(
-                stored=dated_times.stored | rooms.get(destination, dated_times).stored
-            )
-    return [append_date_limits(room, dated_times, translate) for room, dated_times in rooms.items()]
-
-
-def _affected_section_rows(
-    pending_correction: PendingCorrection, translate: Translations
-) -> Iterator[AffectedSectionRow]:
-    kind = pending_correction.origin.kind
-    for index, section in enumerate(pending_correction.sections):
-        key, old_section = section.key, pending_correction.before[section.key]
-        nowhere = translate("effects.no_room") if old_section.unplaced else ""
-        old_rooms = dict.fromkeys(filter(None, (move.room or nowhere for move in section.room_changes)))
-        old_text = ", ".join(old_rooms) or section_rooms_in_words(old_section, translate)
-        unplaced_dates = "" if section.unplaced is None else dates_in_words(section.unplaced, translate)
-        if section.unplaced is not None and not unplaced_dates:
-            unplaced_dates = hours_in_words(section.requirements.times, translate) or translate("reason.all_week")
-        lost_rooms = abbreviate_room_ids([move.room for move in section.moved if move.room and not move.to])
-        yield AffectedSectionRow(
-            old_section.request,
-            section.name,
-            section_details_in_words(section.name, section.requirements, pending_correction.calendar, translate),
-            old_text if section.requirements == old_section.fit else section_state_in_words(old_section, translate),
-            _new_rooms(section, translate),
-            unplaced_dates,
-            crowding_in_words(section, translate) if section.over_capacity else "",
-            _room_field_name(index),
-            ()
-            if kind in (REOPEN, UNDO) or pending_correction.result_seq is not None
-            else pending_correction.alternatives.get(key, ()),
-            list(schedule_changes_in_words(section, translate)),
-            lost_rooms,
-            only_adds_rooms=bool(section.room_changes and not old_rooms),
-        )

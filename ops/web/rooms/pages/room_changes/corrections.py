@@ -15,17 +15,21 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
 from es.name_validation import clean_text, find_name_error
+from nodes.config.cluster import ClusterConfig
 from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.principals import principal
 from nodes.rooms.wire.schema import Res, TermChangeReply
+from ops.config.time_zone import current_moment, today
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.correct import RoomMove, TermCorrection, plan_correction
 from ops.services.bookings.correction_scope import CorrectionScope, InvalidCorrection
 from ops.services.bookings.corrections import CorrectionBuilder
-from ops.services.bookings.shared_closures import moves_needed_in_other_terms
+from ops.services.closures.closing import plan_closure
+from ops.services.closures.reopening import plan_reopening
+from ops.services.closures.steps import StepPlan
 from ops.services.days import DayRange
 from ops.services.errors import Forbidden, InvalidInput, input_error_in_words
-from ops.text.dates import date_range_in_words, dates_in_words
+from ops.text.dates import date_in_words, dates_in_words
 from ops.text.translations import Translations
 from ops.web.actions.commands import (
     CHANGED,
@@ -41,17 +45,17 @@ from ops.web.actions.unconfirmed_corrections import PATH, CorrectionOrigin, Corr
 from ops.web.actions.uploads import Uploads
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
+from ops.web.rooms.pages.room_changes.closure_steps import ClosureStepPages
 from ops.web.rooms.pages.room_changes.correction_choices import room_choices
 from ops.web.rooms.pages.room_changes.section_details import section_details_in_words
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import signed_in_user
 from ops.web.views.default_scope import WHOLE_TERM_FIELD, scope_from_form, scope_template_context
-from ops.web.views.links import url_with_query
 from ops.web.views.localization import redirect_with_refusal
 from ops.web.views.room_map import RoomMap, RoomMapBuilder, group_rooms_by_building, room_map_for_request
 from ops.web.views.time_input import parse_hours_input
-from projections.rooms.commands import NOT_FREE, OVERTAKEN, CorrectPlacements
+from projections.rooms.commands import OVERTAKEN, CorrectPlacements
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.term_calendar import InvalidDates, parse_date
 from projections.rooms.queries.placements import Occupant
@@ -69,11 +73,35 @@ TITLE_NAMES_MAX: Final = 3
 
 
 def build_routes(
-    follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSender, previews: CorrectionPreviews
+    config: ClusterConfig,
+    follower: LogFollower,
+    map_builder: RoomMapBuilder,
+    sender: CommandSender,
+    previews: CorrectionPreviews,
 ) -> Sequence[PageRoute]:
     """Return the routes of the correction form."""
     selections: Uploads[Sequence[str]] = Uploads()
     history = follower.history
+    step_pages = ClosureStepPages(config, follower, previews, sender)
+
+    def plan_steps(request: Request, correction: TermCorrection, reason: str) -> StepPlan | None:
+        """Return the steps of a closure or a reopening that concerns other terms. Raises InvalidInput."""
+        person = signed_in_user(request)
+        if correction.closes and person.operator:
+            return plan_closure(history, config, person.actor, correction, reason, current_moment())
+        if correction.reopens and person.operator:
+            return plan_reopening(history, config, person.actor, correction, reason, today())
+        return None
+
+    def is_for_one_term(request: Request, action_name: str, term: str, rooms: Sequence[str]) -> bool:
+        """Return whether the dates in a form's URL must lie within its term. Raises InvalidInput."""
+        if action_name in (MOVE, SWAP):
+            return True
+        fields = {**request.query_params, "mudar": not request.query_params.get("quedan")}
+        if not rooms:
+            _parse_limits(fields, translations_for(request))
+            return False
+        return plan_steps(request, _parse_correction(fields, term, rooms, translations_for(request)), "") is None
 
     async def show_correction_form(request: Request) -> Response:
         requested_map = room_map_for_request(request, map_builder)
@@ -87,10 +115,11 @@ def build_routes(
         base = CorrectPlacements("", requested_map.term, "", "")
         problem = ""
         meeting_at = requested_map.hours if action_name == MOVE else ()
+        builder = CorrectionBuilder(history, base, scope_from_form(fields))
         try:
-            builder = CorrectionBuilder(history, base, CorrectionScope.of(*_parse_limits(fields, translate)))
+            if is_for_one_term(request, action_name, base.term, selected_rooms):
+                builder = CorrectionBuilder(history, base, CorrectionScope.of(*_parse_limits(fields, translate)))
         except InvalidInput as error:
-            builder = CorrectionBuilder(history, base, scope_from_form(fields))
             problem = input_error_in_words(error, translate)
         departing_occupants = builder.occupants(selected_rooms[:1], meeting_at) if action_name in (MOVE, SWAP) else []
         if not problem:
@@ -110,7 +139,7 @@ def build_routes(
             if room_view.cell.room.id in checked
         ]
         descriptions = [(occupant.section, _describe_occupant(occupant, translate)) for occupant in departing_occupants]
-        is_refused_closure = action_name == CLOSE and fields.get("rechazo") == NOT_FREE
+        calendar = builder.calendar
         return render_template(
             request,
             "rooms/correct.html",
@@ -129,14 +158,13 @@ def build_routes(
             when=fields.get("cuando", ""),
             who=[(section, summary) for section, summary in descriptions if summary],
             seq=history.seq,
-            calendar=builder.calendar,
+            calendar=calendar,
             problem=problem,
-            required_moves=_other_term_move_links(builder, selected_rooms, fields, translate)
-            if is_refused_closure
-            else (),
+            default_first=date_in_words(calendar.first, translate) if calendar and today() < calendar.first else "",
+            default_last=calendar and date_in_words(calendar.last, translate),
             conflicts=previews.conflict_rows(request),
             limits={name: fields.get(name, "") for name in LIMITS},
-            **scope_template_context(fields, builder.calendar, translate),
+            **scope_template_context(fields, calendar, translate),
         )
 
     def form_url(room_map: RoomMap, form: FormData, rooms: Sequence[str], reason: str) -> str:
@@ -190,6 +218,10 @@ def build_routes(
         form_id = None if is_preview else form.get("id")
         try:
             correction = _parse_correction(form, room_map.term, rooms, translate)
+            if steps := plan_steps(request, correction, reason):
+                origin = CorrectionOrigin(action_name, _rooms_title(room_map, rooms, translate), url)
+                result = await step_pages.preview(origin, steps)
+                return redirect_with_refusal(url, result, translate) if isinstance(result, Res) else result
             command = plan(
                 replace(correction, seq=seq), Attempt(reason=reason, id=str(form_id or uuid4()), read_seq=seq)
             )
@@ -241,6 +273,7 @@ def build_routes(
     return [
         PageRoute(PATH, show_correction_form, Access.STAFF),
         PageRoute(PATH, submit_correction, Access.FACULTIES, methods=["POST"]),
+        *step_pages.routes,
     ]
 
 
@@ -263,7 +296,9 @@ def _parse_optional_date(text: str) -> date | None:
         raise InvalidCorrection("date", {"text": text[:20]}) from None
 
 
-def _parse_correction(form: FormData, term: str, rooms: Sequence[str], translate: Translations) -> TermCorrection:
+def _parse_correction(
+    form: Mapping[str, object], term: str, rooms: Sequence[str], translate: Translations
+) -> TermCorrection:
     """Return the correction that the form describes. Raises InvalidInput."""
     action_name = form["accion"]
     other = str(form.get("elegida", ""))
@@ -282,20 +317,6 @@ def _parse_correction(form: FormData, term: str, rooms: Sequence[str], translate
     if action_name == REOPEN:
         return replace(correction, reopens=tuple(rooms), returns=is_preview)
     return replace(correction, closes=tuple(rooms), move=bool(form.get("mudar")))
-
-
-def _other_term_move_links(
-    builder: CorrectionBuilder, rooms: Sequence[str], fields: Mapping[str, str], translate: Translations
-) -> list[tuple[str, str]]:
-    """Return the text and the URL of each move that another term needs before rooms can be closed."""
-    links = []
-    for term, room, first, last in moves_needed_in_other_terms(builder.history, builder.close(rooms, move=False)):
-        text = translate("correct.move_first", room=room, term=term, dates=date_range_in_words(first, last, translate))
-        query = {"periodo": term, "accion": MOVE, "aula": room, "desde": str(first), "hasta": str(last)}
-        links.append(
-            (text, url_with_query(PATH, query | {name: fields.get(name, "") for name in ("durante", "motivo")}))
-        )
-    return links
 
 
 def _describe_occupant(occupant: Occupant, translate: Translations) -> str:

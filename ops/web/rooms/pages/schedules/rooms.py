@@ -150,7 +150,7 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
             grid_day=nearest_day(room_map.calendar, time_zone.today()),
             is_sample=map_builder.has_sample_rooms(room_map.term)
             and operator_principal(current_user(request)) is not None,
-            corrections=allowed_corrections(current_user(request), detail.cell, closed)
+            corrections=allowed_corrections(current_user(request), detail.cell, (*closed, *room_map.other_closures))
             if detail and not room_map.is_over
             else (),
         )
@@ -321,6 +321,7 @@ def _build_room_detail(
     bookings = () if room_map.is_over else map_builder.bookings(room_map, (cell.room.id,)).get(cell.room.id, ())
     by_hour = [booking for booking in bookings if _leaves_room_partly_free(booking.when)]
     groups, minutes = _weekly_use([booking.when for booking in by_hour])
+    closures = [closure for closure in room_map.partial_closures() if closure.room == cell.room.id]
     return RoomDetail(
         cell,
         occupant,
@@ -335,7 +336,7 @@ def _build_room_detail(
             (date_limits_in_words(booking.when, translate) for booking in bookings if booking.request == cell.request),
             "",
         ),
-        closure_dates=closure_in_words(cell.closure, translate) if cell.closure else "",
+        closure_dates="; ".join(closure_in_words(closure, translate) for closure in closures),
     )
 
 

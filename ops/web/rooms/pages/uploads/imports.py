@@ -41,7 +41,7 @@ from ops.web.actions.uploads import FileReview, Uploads, estimate_parsed_bytes
 from ops.web.authentication import SignedInUser
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
-from ops.web.rooms.pages.administration.first_steps import publishing_url
+from ops.web.rooms.pages.administration.first_steps import has_courses, publishing_url
 from ops.web.rooms.pages.uploads.import_columns import REQUEST_FILES, ColumnChooser
 from ops.web.rooms.pages.uploads.import_preview import ImportView
 from ops.web.rooms.pages.uploads.import_values import ANSWER_FIELDS, read_answers
@@ -56,6 +56,8 @@ from ops.web.views.localization import import_error_in_words
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.planning.preview import ImportOptions
 from projections.rooms.queries.overview import nearest_day
+from projections.rooms.queries.term_order import upcoming_terms
+from projections.rooms.queries.years import is_year
 
 PATH: Final = "/pedir/lista"
 
@@ -109,8 +111,16 @@ class _ImportPages:
         self._command_sender = CommandSender(config, follower)
         self.chooser = ColumnChooser(REQUEST_FILES, self._faculty_choices)
 
+    def _preselected_term(self) -> str:
+        """Return the usual term of a page or, once the current term has ended, a draft that awaits its courses."""
+        history, current = self._follower.history, self._config.current_term
+        for term in upcoming_terms(history, current, today()) if self._map_builder.has_ended(current) else ():
+            if not history.is_published(term) and not has_courses(history, term):
+                return term
+        return self._map_builder.preselected_term
+
     async def show_upload_form(self, request: Request, status: int = 200, **values: object) -> Response:
-        term = request.query_params.get("periodo", self._map_builder.preselected_term)
+        term = request.query_params.get("periodo") or self._preselected_term()
         values = {
             "error": None,
             "columns": None,
@@ -123,12 +133,13 @@ class _ImportPages:
             "list_name": "",
         } | values
         faculties = self._faculty_choices(request)
+        terms = self._map_builder.terms(str(values["term"]))
         return render_template(
             request,
             "rooms/wishes.html",
             status,
             faculties=faculties,
-            terms=self._map_builder.terms(str(values["term"])),
+            terms=[name for name in terms if name == values["term"] or not is_year(self._follower.history, name)],
             **values,
         )
 
@@ -140,7 +151,7 @@ class _ImportPages:
         file = await self.chooser.read_uploaded_file(request, fields)
         term = str(fields.get("periodo", ""))
         faculty = str(fields.get("facultad", ""))
-        term = term if self._map_builder.has_term(term) else self._map_builder.default_term
+        term = term if self._map_builder.has_term(term) else self._preselected_term()
         if file is None:
             return await self.show_upload_form(request, 400, error=translate("lists.no_file"), term=term)
         faculty_id = int(faculty) if faculty in map(str, faculties) else None

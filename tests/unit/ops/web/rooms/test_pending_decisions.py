@@ -39,7 +39,7 @@ def test_each_role_sees_its_own_sections_and_actions(who, actions):
     rows = [
         group.rows[0]
         for group in pending_decision_groups(
-            campus.history, overview, person, user_faculty_ids(person), "", 1, get_translations("en")
+            campus.history, [overview], person, user_faculty_ids(person), "", 1, get_translations("en")
         )
     ]
     assert [row.action for row in rows] == actions

@@ -1,0 +1,135 @@
+"""Internal: plan the reopening of rooms in whichever terms have closed them."""
+
+from __future__ import annotations
+
+from datetime import date, timedelta
+from uuid import uuid4
+
+from nodes.config.cluster import ClusterConfig
+from ops.services.bookings.correct import TermCorrection
+from ops.services.bookings.correction_scope import CorrectionScope, InvalidCorrection
+from ops.services.bookings.corrections import CorrectionBuilder
+from ops.services.bookings.displaced_sections import moves_back_to_reopened_rooms
+from ops.services.closures.closed_rooms import ClosedRooms, find_unknown_room
+from ops.services.closures.steps import CorrectionStep, StepPlan
+from ops.services.days import DayRange
+from ops.services.plans import Actor
+from projections.rooms.commands import CorrectPlacements
+from projections.rooms.domain.periods import Times, union
+from projections.rooms.domain.term_calendar import TermCalendar, times_within_term
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.other_closures import closures_of_other_terms
+from projections.rooms.queries.placements import PlacementQuery, RoomClosure
+from projections.rooms.queries.term_order import dated_terms
+from projections.rooms.queries.years import open_years
+
+
+def plan_reopening(
+    history: RequestHistory, config: ClusterConfig, actor: Actor, correction: TermCorrection, reason: str, today: date
+) -> StepPlan | None:
+    """Reopen the rooms in each term that has closed them, and then move each term's displaced sections back.
+
+    Returns None if `plan_correction` applies instead, or names the problem. Raises InvalidInput or Forbidden.
+    """
+    role = actor.operator_role()
+    calendars = dated_terms(history, config.current_term) | open_years(history)
+    own_term, days = correction.term, correction.days
+    if own_term not in calendars or (days.start and days.end and days.end < days.start):
+        return None
+    rooms = ClosedRooms(history.terms[own_term].catalog, correction.reopens)
+    first, last = _days_of_reopening(history, days, own_term, calendars[own_term], rooms, today)
+    begins_now = first == today and not (days.start or days.whole_term)
+    reopenings, returns = [], []
+    for name, calendar in calendars.items():
+        times = times_within_term(calendar, calendar.days(first, last) & Times.of(correction.during))
+        if not times:
+            continue
+        limits = DayRange(None if begins_now else max(first, calendar.first), min(last, calendar.last))
+        base = CorrectPlacements("", name, str(role), reason, read_seq=history.seq)
+        builder = CorrectionBuilder(history, base, CorrectionScope.of(limits, correction.during))
+        ids = rooms.ids_in(history.terms[name].catalog)
+        closures = _closed_times(history, name, rooms)
+        if closed_ids := [room for room, closed_times in closures.items() if closed_times.overlaps(times)]:
+            command = builder.reopen(closed_ids)._replace(transaction_id=str(uuid4()))
+            reopenings.append(CorrectionStep(calendar, command))
+        if correction.returns and (changes := moves_back_to_reopened_rooms(builder, ids, in_all_terms=True)):
+            command = builder.base_command._replace(transaction_id=str(uuid4()), changes=changes)
+            returns.append(CorrectionStep(calendar, command))
+
+    steps = [*reopenings, *returns]
+    has_other_days = any(day and day not in calendars[own_term] for day in (days.start, days.end))
+    if not steps and has_other_days:
+        raise InvalidCorrection("not_closed", {})
+    if not has_other_days and all(step.command.term == own_term for step in steps):
+        return None
+    return StepPlan(role, (), steps)
+
+
+def find_remaining_closures(
+    history: RequestHistory, correction: TermCorrection, today: date
+) -> list[tuple[str, RoomClosure]]:
+    """Return the closures of other terms that a reopening in its own term would leave on its dates."""
+    term = history.terms.get(correction.term)
+    if term is None or find_unknown_room(term.catalog, correction.reopens):
+        return []
+    rooms = ClosedRooms(term.catalog, correction.reopens)
+    closures = closures_of_other_terms(history, term.name, today)
+    return [(name, each) for name, each in closures if each.room in rooms.ids and _is_in_scope(each, correction)]
+
+
+def is_closed_only_elsewhere(history: RequestHistory, correction: TermCorrection, today: date) -> bool:
+    """Return whether a reopening would change nothing in its own term, although another term has closed its rooms."""
+    if not find_remaining_closures(history, correction, today):
+        return False
+    rooms = ClosedRooms(history.terms[correction.term].catalog, correction.reopens)
+    own_closures = PlacementQuery(history, correction.term).closures(today)
+    return not any(each.room in rooms.ids and _is_in_scope(each, correction) for each in own_closures)
+
+
+def _is_in_scope(closure: RoomClosure, correction: TermCorrection) -> bool:
+    calendar = closure.when.calendar
+    assert calendar is not None, "only terms with dates share rooms"
+    scope = calendar.days(correction.days.start, correction.days.end) & Times.of(correction.during)
+    return closure.when.times.overlaps(scope)
+
+
+def _closed_times(history: RequestHistory, name: str, rooms: ClosedRooms) -> dict[str, Times]:
+    term = history.terms[name]
+    mask = rooms.mask_in(term.catalog)
+    return {term.catalog.ids[room]: times for room, times in term.closures_at(history.seq).items() if mask >> room & 1}
+
+
+def _days_of_reopening(
+    history: RequestHistory, days: DayRange, term: str, calendar: TermCalendar, rooms: ClosedRooms, today: date
+) -> tuple[date, date]:
+    """Return the first and last day. By default, those are the rest of the term and the closures that go beyond it.
+
+    If the rooms are closed on none of the term's days, the next closure between terms is meant.
+    """
+    earliest = days.start or (calendar.first if days.whole_term else today)
+    first = days.start or max(earliest, calendar.first)
+    last = days.end or calendar.last
+    runs = [(start, end) for start, end in _closures_in_years(history, rooms) if earliest <= end]
+    chosen_runs = [(start, end) for start, end in runs if first <= end and start <= last]
+    own_times = times_within_term(calendar, union(_closed_times(history, term, rooms).values()))
+    if not chosen_runs and not own_times.overlaps(calendar.days(first, last)):
+        chosen_runs = runs[:1]
+    for run_first, run_last in chosen_runs:
+        first = days.start or min(first, max(run_first, earliest))
+        last = days.end or max(last, run_last)
+    return first, last
+
+
+def _closures_in_years(history: RequestHistory, rooms: ClosedRooms) -> list[tuple[date, date]]:
+    """Return the first and last day of each closure in the years. One for weekly hours has gaps of up to a week."""
+    closed_days = set[date]()
+    for name, calendar in open_years(history).items():
+        times = union(_closed_times(history, name, rooms).values())
+        closed_days.update(occurrence.day for occurrence in calendar.occurrences(times))
+    runs: list[tuple[date, date]] = []
+    for day in sorted(closed_days):
+        if runs and day - runs[-1][1] <= timedelta(weeks=1):
+            runs[-1] = runs[-1][0], day
+        else:
+            runs.append((day, day))
+    return runs
