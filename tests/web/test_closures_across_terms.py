@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import json
 from datetime import date
+from urllib.request import ProxyHandler, Request, build_opener
 
 import pytest
 
 from ops.web.actions.commands import CommandSender
-from tests.process.running_cluster import aulario
+from tests.process.running_cluster import WITHIN_S, aulario
 from tests.web.two_terms import (
     SETTINGS,  # noqa: F401 - read by the fixture `current_date`
     YEAR,
@@ -36,6 +38,13 @@ def preview(browse, action, rooms, language="en", **fields):
     page = browse(closure_form(action, rooms, **fields), language=language)
     page.submit()
     return page
+
+
+def put_correction(site, token, **body):
+    headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
+    request = Request(f"{site.url}/api/corrections/c1", json.dumps(body).encode(), headers, method="PUT")
+    with build_opener(ProxyHandler({})).open(request, timeout=WITHIN_S) as response:
+        return json.load(response)
 
 
 def event_count(site):
@@ -238,5 +247,7 @@ def test_reopen_acts_on_the_term_that_has_the_closure_and_names_one_that_remains
     output = site.run(*reopen)
     assert "Oak stays closed by term Block, November 16 to 20" in output
     assert "Oak open" not in output
+    token = site.run("web", "token", "new", "sis", "--as", "operator:local").strip()
+    assert "Oak stays closed by term Block" in put_correction(site, token, reopens=["Oak"], reason="done")["warning"]
     site.run(*reopen, "--across-terms")
     assert book(site, "Talk", "Fall", "2026-11-17 14-15", "Oak") == "ACCEPTED"

@@ -14,6 +14,8 @@ from ops.services.closures.closed_rooms import ClosedRooms, find_unknown_room
 from ops.services.closures.steps import CorrectionStep, StepPlan
 from ops.services.days import DayRange
 from ops.services.plans import Actor
+from ops.text.placements import append_date_limits
+from ops.text.translations import get_translations
 from projections.rooms.commands import CorrectPlacements
 from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.term_calendar import TermCalendar, times_within_term
@@ -65,7 +67,16 @@ def plan_reopening(
     return StepPlan(role, (), steps)
 
 
-def find_remaining_closures(
+def describe_remaining_closures(history: RequestHistory, correction: TermCorrection, today: date) -> list[str]:
+    """Return an English phrase for each room that another term keeps closed after a reopening in one term."""
+    english = get_translations("en")
+    return [
+        append_date_limits(f"{closure.room} stays closed by term {name}", closure.when, english)
+        for name, closure in _find_remaining_closures(history, correction, today)
+    ]
+
+
+def _find_remaining_closures(
     history: RequestHistory, correction: TermCorrection, today: date
 ) -> list[tuple[str, RoomClosure]]:
     """Return the closures of other terms that a reopening in its own term would leave on its dates."""
@@ -79,7 +90,7 @@ def find_remaining_closures(
 
 def is_closed_only_elsewhere(history: RequestHistory, correction: TermCorrection, today: date) -> bool:
     """Return whether a reopening would change nothing in its own term, although another term has closed its rooms."""
-    if not find_remaining_closures(history, correction, today):
+    if not _find_remaining_closures(history, correction, today):
         return False
     rooms = ClosedRooms(history.terms[correction.term].catalog, correction.reopens)
     own_closures = PlacementQuery(history, correction.term).closures(today)

@@ -30,13 +30,12 @@ from ops.config.time_zone import current_moment, today
 from ops.services.bookings.correct import TermCorrection
 from ops.services.bookings.correction_scope import InvalidCorrection
 from ops.services.closures.closing import plan_closure
-from ops.services.closures.reopening import find_remaining_closures, is_closed_only_elsewhere, plan_reopening
+from ops.services.closures.reopening import describe_remaining_closures, is_closed_only_elsewhere, plan_reopening
 from ops.services.closures.step_texts import step_in_words
 from ops.services.closures.steps import StepPlan
 from ops.services.logged_settings import current_configuration
 from ops.text.effects import effects_in_words
 from ops.text.formatting import format_count, printable_text
-from ops.text.placements import append_date_limits
 from projections.rooms.commands import CorrectPlacements
 from projections.rooms.domain.effects import BookingEffect
 
@@ -169,10 +168,8 @@ def reopen(
         draft = draft._replace(retry_command=draft.retry_command.replace("room reopen", "room reopen --return", 1))
     else:
         draft = draft._replace(command=command._replace(changes=()))
-    remaining = []
-    for other_term, closure in find_remaining_closures(history, correction, today()):
-        text = append_date_limits(f"{closure.room} stays closed by term {other_term}", closure.when, ENGLISH)
-        remaining.append(f"{text}; add --across-terms to reopen it there too")
+    closures = describe_remaining_closures(history, correction, today())
+    remaining = [f"{text}; add --across-terms to reopen it there too" for text in closures]
     submit_correction(draft._replace(remaining_closures=remaining), sender)
 
 

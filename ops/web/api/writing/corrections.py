@@ -21,6 +21,7 @@ from ops.services.bookings import correct, times
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.correction_effects import applied_effects
 from ops.services.bookings.effect_records import SectionEffect, effect_records
+from ops.services.closures.reopening import describe_remaining_closures
 from ops.services.days import DayRange
 from ops.services.json_types import Input, Receipt, to_api_receipt
 from ops.services.server_requests import ignored_start_date_warning
@@ -124,7 +125,7 @@ class CorrectionResult(msgspec.Struct):
     receipt: Annotated[Receipt | None, Meta(description="Null if nothing had to change.")]
     changes: list[AppliedChange]
     sections: Annotated[list[SectionEffect], Meta(description="The meetings that were added, moved or removed.")]
-    warning: Annotated[str | None, Meta(description="What an older server ignored.")]
+    warning: Annotated[str | None, Meta(description="What an older server ignored, or rooms that stay closed.")]
 
 
 async def correct_term(call: Call, parameters: CorrectionPath, body: Correction) -> CorrectionResult:
@@ -174,7 +175,8 @@ async def correct_term(call: Call, parameters: CorrectionPath, body: Correction)
         if seq and not calls.was_event_caused_by_call(seq, digest, correction, command.reason):
             raise ApiError(409, f"this id was already used for another correction, event {seq}", code=CONFLICT)
     sections = effect_records(applied_effects(api.history, command, seq, today()))
-    warning = ignored_start_date_warning(request, reply)
+    remaining_closures = describe_remaining_closures(api.history, correction, today()) if command.reopens else []
+    warning = ignored_start_date_warning(request, reply) or "; ".join(remaining_closures) or None
     return CorrectionResult(to_api_receipt(reply.receipt), _applied_changes(reply.changes), sections, warning)
 
 
