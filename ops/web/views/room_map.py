@@ -146,7 +146,8 @@ class RoomMapBuilder:
     @property
     def default_term(self) -> str:
         """The term for programs that name none: the current term or, if that is closed, preferably a published one."""
-        history, current = self._follower.history, self.current_term
+        history = self._follower.history
+        current = self.current_term
         if current not in history.terms or history.terms[current].closed_seq is None:
             return current
         newest_first = sorted(open_terms(history, current), key=lambda name: -history.terms[name].opened_seq)
@@ -163,7 +164,9 @@ class RoomMapBuilder:
 
         Terms that contain `day` come first, and then those that have not ended. Closed terms contain only past dates.
         """
-        history, current, today = self._follower.history, self.current_term, time_zone.today()
+        history = self._follower.history
+        current = self.current_term
+        today = time_zone.today()
         names = []
         if day is not None:
             names += [name for name, calendar in dated_terms(history, current).items() if day in calendar]
@@ -188,7 +191,8 @@ class RoomMapBuilder:
 
         Closed terms count only for past dates.
         """
-        default, is_past = self.default_term, day < time_zone.today()
+        default = self.default_term
+        is_past = day < time_zone.today()
         return terms_on(self._follower.history, day, default, with_closed=is_past, with_years=with_years) or [default]
 
     def term_for_times(self, times: str, default: str) -> str:

@@ -113,7 +113,8 @@ class _ImportPages:
 
     def _preselected_term(self) -> str:
         """Return the usual term of a page or, once the current term has ended, a draft that awaits its courses."""
-        history, current = self._follower.history, self._config.current_term
+        history = self._follower.history
+        current = self._config.current_term
         for term in upcoming_terms(history, current, today()) if self._map_builder.has_ended(current) else ():
             if not history.is_published(term) and not has_courses(history, term):
                 return term
