@@ -36,6 +36,9 @@ _LEGACY_PATTERNS: Final = {
         r"no (?:classroom|lab)(?: with .+)? has (?P<seats>\d+) seats; the largest has (?P<largest>\d+)"
     ),
 }
+_RENAME_COLLISION: Final = (
+    r"cannot rename room (?P<room>.+?) to (?P<new_name>.+): term (?P<term>.+) also uses that on (?P<date>[\d-]+)"
+)
 
 
 def translate_refusal(reason: str | None, translate: Translations) -> str:
@@ -51,7 +54,13 @@ def translate_refusal(reason: str | None, translate: Translations) -> str:
     for code, pattern in _LEGACY_PATTERNS.items():
         if match := re.fullmatch(pattern, reason):
             return _translate_reason_code(code, _parse_legacy_values(match), translate)
-    return ""
+    return rename_collision_in_words(reason, translate)
+
+
+def rename_collision_in_words(reason: str | None, translate: Translations) -> str:
+    """Describe a refused rename with its remedy, or return "" for another reason. The servers send it only as text."""
+    match = re.fullmatch(_RENAME_COLLISION, reason or "")
+    return translate("room_names.collision", **match.groupdict()) if match else ""
 
 
 def held_room_in_words(held: HeldRoom, translate: Translations) -> str:

@@ -136,8 +136,8 @@ def test_break_in_a_running_term_is_previewed(site, check_look):
     page.fill("#inicio", "2026-10-05")
     page.fill("#fin", "2026-10-07")
     page.click("Agregar receso")
-    assert page.text("#break-effects h2") == "Este receso cancela 3 clases de 2 grupos."
-    assert "el correo no está configurado" in page.text("#break-effects")
+    assert page.text("#date-effects h2") == "Este receso cancela 3 clases de 2 grupos."
+    assert "el correo no está configurado" in page.text("#date-effects")
     check_look(page, "break-preview")
     page.click("Volver a las fechas")
     assert not page.count("#breaks")

@@ -240,7 +240,7 @@ def test_forms_apply_from_today_in_a_running_term(site, browse, check_look, tmp_
     page.fill("#pausa", "Festivo")
     page.fill("#inicio", "2026-08-11")
     page.click("Agregar receso")
-    assert "Una clase ya terminó" in page.text("#break-effects")
+    assert "Una clase ya terminó" in page.text("#date-effects")
     page.submit()
     assert page.text("#effects li") == (
         "Coro: cambia clases pasadas: 11 de agosto; ya no se reúne: 11 de agosto, 8:00–10:00, en A1"

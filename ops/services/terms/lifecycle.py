@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import date
 from typing import NamedTuple
 from uuid import uuid4
 
@@ -9,12 +10,18 @@ from es.errors import LogError
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.schema import CloseRequest
 from ops.errors import REFUSED, OperationError
+from ops.services.errors import InvalidInput
 from ops.services.plans import Actor, CommandPlan, Note, ReadHistory
+from ops.text.dates import booked_times_in_words
 from ops.text.formatting import printable_text
+from ops.text.placements import closures_in_words
+from ops.text.translations import Translations
 from projections.rooms.decisions.term_admission import similar_term_reason
 from projections.rooms.directory.events import CurrentTermChosen
 from projections.rooms.domain.name_matching import find_similar_term
-from projections.rooms.history.store import RequestHistory
+from projections.rooms.history.store import CONFIRMED, RequestHistory
+from projections.rooms.queries.placements import PlacementQuery
+from projections.rooms.queries.years import first_day_in_name, is_year, open_years
 
 
 class ClosingEffects(NamedTuple):
@@ -25,15 +32,27 @@ class ClosingEffects(NamedTuple):
     proposals: int
 
 
+class YearLosses(NamedTuple):
+    """A line for each closure and booking that is not over, and that closing a year drops."""
+
+    closures: list[str]
+    bookings: list[str]
+
+
 def plan_current_term(
     read_history: ReadHistory, config: ClusterConfig, actor: Actor, term: str
 ) -> CommandPlan[CurrentTermChosen]:
-    """Make a term the current one. Raises OperationError if requests could not open it."""
+    """Make a term the current one. Raises OperationError if it is a year, or requests could not open it."""
     role = actor.operator_role()
     try:
-        has_real_rooms = {name: not each.catalog.is_sample for name, each in read_history().terms.items()}
+        history = read_history()
+        has_real_rooms = {name: not each.catalog.is_sample for name, each in history.terms.items()}
+        names_year = is_year(history, term)
     except (OperationError, LogError, OSError):  # this machine has no readable log
         has_real_rooms = None
+        names_year = first_day_in_name(term) is not None and term != config.current_term
+    if names_year:
+        raise InvalidInput("term", "terms.year.not_current", {"term": term}, REFUSED)
     is_known = term in (has_real_rooms or ()) or term in (config.terms or ())
     if config.terms is not None and not is_known:
         message = f"{printable_text(term)} is not listed in terms; add it to aulario.toml and restart"
@@ -65,3 +84,19 @@ def preview_closing(history: RequestHistory, name: str) -> ClosingEffects:
         rooms=term.catalog.mask(holder.position for holder in confirmed_holders).bit_count(),
         proposals=len({holder.row for holder in holders if holder.waits}),
     )
+
+
+def describe_year_losses(history: RequestHistory, name: str, today: date, translate: Translations) -> YearLosses | None:
+    """Return what closing a year would drop from `today` on, or None unless it is a year with any such entries."""
+    calendar = open_years(history).get(name)
+    if calendar is None or calendar.last < today:
+        return None
+    bookings = []
+    for booking in history.bookings(name, [CONFIRMED]):
+        state = booking.to_state()
+        if coming_times := state.meetings & calendar.days(today):
+            rooms = ", ".join(room.id for room in state.rooms_during(coming_times))
+            when = booked_times_in_words(state.dated_times(coming_times), translate)
+            bookings.append(f"{booking.full_name}: {when} ({rooms})" if rooms else f"{booking.full_name}: {when}")
+    closures = closures_in_words(PlacementQuery(history, name).closures(today), translate)
+    return YearLosses(closures, bookings) if closures or bookings else None

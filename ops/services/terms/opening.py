@@ -24,6 +24,7 @@ from projections.rooms.queries.catalog_preview import CatalogPreview, preview_ca
 from projections.rooms.queries.event_log import EventLogReader
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.requests import RequestLifecycle, RequestQuery
+from projections.rooms.queries.years import first_day_in_name, is_year
 
 
 class TermRoomList(NamedTuple):
@@ -46,13 +47,21 @@ def check_new_term_name(history: RequestHistory, term: str) -> None:
     """Raise InvalidInput if a name is invalid, or could be mistaken for that of an existing term."""
     if find_name_error(term):
         raise InvalidInput("term", "new_term.bad_name")
+    check_name_is_not_reserved(history, term)
     if existing_term := find_similar_term(term, history.terms):
         raise InvalidInput("term", "new_term.exists", {"term": existing_term})
 
 
+def check_name_is_not_reserved(history: RequestHistory, term: str) -> None:
+    """Raise InvalidInput if a new term would be mistaken for a year."""
+    if term not in history.terms and first_day_in_name(term) is not None:
+        raise InvalidInput("term", "new_term.reserved")
+
+
 def find_source_term(history: RequestHistory) -> str:
     """Return the term whose rooms and rules a new one is offered, or ""."""
-    return next((term.name for term in reversed(history.terms.values()) if not term.catalog.is_sample), "")
+    names = (name for name, term in reversed(history.terms.items()) if not term.catalog.is_sample)
+    return next((name for name in names if not is_year(history, name)), "")
 
 
 def preview_room_list(history: RequestHistory, rooms: TermRoomList, translate: Translations) -> RoomListEffects:

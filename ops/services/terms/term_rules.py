@@ -15,6 +15,7 @@ from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, Hours, format_time_of_day, weekdays_by_time
 from projections.rooms.domain.term_rules import EVERYONE, FACULTIES, OPERATORS, TermRules, matches_any_name
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.years import is_year
 
 _FIRST_RULES: Final = TermRules(lock_past=True)
 _END_AT_MIDNIGHT: Final = re.compile(
@@ -85,7 +86,8 @@ def copied_rules(history: RequestHistory, source: str, catalog: Catalog) -> Term
 
 def propose_rules(history: RequestHistory) -> TermRules:
     """Return the latest term's rules, or else strict ones."""
-    return next(filter(None, map(history.rules, reversed(history.terms))), _FIRST_RULES)
+    names = (name for name in reversed(history.terms) if not is_year(history, name))
+    return next(filter(None, map(history.rules, names)), _FIRST_RULES)
 
 
 def parse_opening_hours(text: str) -> Hours:

@@ -1,9 +1,10 @@
-"""Internal: find the years that some dates need, and plan their opening."""
+"""Internal: find the years that some dates need, plan their opening, and keep their rooms complete."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable, Sequence
 from datetime import date, timedelta
+from itertools import combinations
 from typing import Final, NamedTuple, TypeAlias
 from uuid import uuid4
 
@@ -15,10 +16,14 @@ from ops.errors import REFUSED
 from ops.services.errors import InvalidInput
 from ops.services.plans import Actor, CommandPlan
 from ops.services.terms.date_changes import DateChange, plan_dates
+from ops.services.terms.date_preview import has_bookings
+from ops.services.terms.name_conflicts import TwoRoomNames
+from ops.services.terms.opening import TermRoomList, plan_opening
+from ops.services.terms.room_names import NameConflict, RoomNames, rooms_by_name
 from ops.services.terms.term_dates import find_term_calendar
 from ops.services.terms.term_rules import copied_rules, plan_rules
 from projections.rooms.directory.format_levels import POSITIONS_LEVEL
-from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.catalog import Catalog, CatalogInvalid, Room
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.term_order import dated_terms
@@ -124,7 +129,7 @@ def plan_year_opening(
         raise InvalidInput("", "years.not_activated", kind=REFUSED)
     terms = dated_terms(history, config.current_term)
     overlapping = [name for name, calendar in terms.items() if calendar.overlaps(year.calendar)]
-    catalog = merge_room_lists(history.terms[name].catalog for name in (year.source, *overlapping))
+    catalog = _rooms_for_year(history, year, overlapping)
     rules = copied_rules(history, year.source, catalog)
     dates = DateChange(str(year.calendar.first), str(year.calendar.last))
     return [
@@ -134,14 +139,78 @@ def plan_year_opening(
     ]
 
 
-def merge_room_lists(catalogs: Iterable[Catalog]) -> Catalog:
-    """Return the rooms of the first catalog, and those that only later ones have. Later sample rooms are omitted."""
+def _rooms_for_year(history: RequestHistory, year: Year, overlapping: Sequence[str]) -> Catalog:
+    """Return the rooms of a new year. Raises TwoRoomNames if two of its terms name a room differently."""
+    names = RoomNames.of(history)
+    # The year can have only one of the names, even if the two terms do not overlap each other.
+    for term, other in combinations(map(names.terms.__getitem__, overlapping), 2):
+        if matches := names.matches(term.catalog, other.catalog):
+            raise TwoRoomNames(NameConflict(term, other, matches), "room_names.before_year")
+    source = history.terms[year.source].catalog
+    catalogs = [history.terms[name].catalog for name in overlapping]
+    if any(names.matches(source, catalog) for catalog in catalogs):
+        # The source does not overlap the year, so the names in the terms that do must prevail.
+        real_catalogs = [catalog for catalog in catalogs if not catalog.is_sample]
+        return merge_room_lists([*real_catalogs, source], names)
+    return merge_room_lists([source, *catalogs], names)
+
+
+def plan_year_additions(history: RequestHistory, actor: Actor, name: str) -> list[CommandPlan[OpenRequest]]:
+    """Return the commands that add a term's rooms to each year that overlaps it and lacks some of them."""
+    names = RoomNames.of(history)
+    term = names.terms.get(name)
+    if term is None or term.is_year or term.catalog.is_sample:
+        return []
+    plans = []
+    for year in names.overlapping(term):
+        if not year.is_year:
+            continue
+        # A room that another of the year's terms names differently would get two names.
+        excluded = set[str]()
+        for other in names.overlapping(year):
+            excluded.update(match.room for match in names.matches(term.catalog, other.catalog))
+        is_unused_sample = year.catalog.is_sample and not has_bookings(history, year.name)
+        try:
+            catalog = _with_rooms_of(term.catalog if is_unused_sample else year.catalog, term.catalog, names, excluded)
+        except CatalogInvalid:  # the year has no space for more rooms, which must not block the term
+            continue
+        if rooms_by_name(catalog).keys() != rooms_by_name(year.catalog).keys():
+            plans.append(plan_opening(actor, TermRoomList(year.name, catalog), may_release=False))
+    return plans
+
+
+def merge_room_lists(catalogs: Iterable[Catalog], names: RoomNames | None = None) -> Catalog:
+    """Return the rooms of the first catalog, and those that only later ones have. Later sample rooms are omitted.
+
+    A room keeps the first of its names. With `names`, that includes the rooms that a term has renamed.
+    """
     base, *others = catalogs
-    rooms = {room.id: room for room in base.current_rooms}
+    merged = Catalog.in_given_order(base.current_rooms)
     for catalog in others:
-        for room in () if catalog.is_sample else catalog.current_rooms:
-            # The lists may disagree on a joined room's parts. Terms share those parts even without the joined room.
-            parts = [rooms.get(part) for part in room.parts]
-            if not any(part and (part.parts or part.kind != room.kind) for part in parts):
-                rooms.setdefault(room.id, room)
+        if not catalog.is_sample:
+            merged = _with_rooms_of(merged, catalog, names or RoomNames())
+    return merged
+
+
+def _with_rooms_of(base: Catalog, other: Catalog, names: RoomNames, excluded: Collection[str] = ()) -> Catalog:
+    """Add the rooms that `base` has under no name. Raises CatalogInvalid."""
+    rooms = dict(rooms_by_name(base))
+    omitted = {*excluded, *(match.other_room for match in names.matches(base, other))}
+    joined_rooms = [room for room in other.current_rooms if room.parts]
+    for room in joined_rooms:
+        # `base` has this space as one room, next to which its parts could be booked at the same time.
+        if room.id in rooms and not rooms[room.id].parts:
+            omitted.update(room.parts)
+    for room in other.single_rooms:
+        if room.id not in omitted:
+            rooms.setdefault(room.id, room)
+    known_parts = {frozenset(room.parts) for room in rooms.values()}
+    for room in joined_rooms:
+        # The lists may disagree on a joined room's parts. Terms share those parts even without the joined room.
+        if frozenset(room.parts) not in known_parts and all(_is_part_of(rooms.get(part), room) for part in room.parts):
+            rooms.setdefault(room.id, room)
     return Catalog.in_given_order(rooms.values())
+
+
+def _is_part_of(part: Room | None, joined: Room) -> bool:
+    return part is not None and not part.parts and part.kind == joined.kind

@@ -96,7 +96,7 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
             *term_dates.build_routes(config, follower, map_builder, commands),
             *term_rules.build_routes(config, follower, map_builder, commands),
             *terms.build_routes(follower, map_builder, commands, config, FileStore(directory)),
-            *new_term.build_routes(follower.history, commands),
+            *new_term.build_routes(config, follower.history, commands),
             *file_downloads.build_routes(config, follower, FileStore(directory)),
             *example_files.build_routes(config),
             *log.build_routes(follower, map_builder, verifier),

@@ -13,7 +13,7 @@ from ops.lists.files.diagnostics import InvalidImportFile
 from ops.text.diagnostics import diagnostic_in_words
 from ops.text.refusals import translate_refusal
 from ops.text.translations import Translations
-from projections.rooms.commands import DetailedReason, ReasonCode
+from projections.rooms.commands import DetailedReason, ReasonCode, Result
 from projections.rooms.decisions.read_position import overtaking_seq
 
 
@@ -29,13 +29,13 @@ def redirect_with_refusal(form_url: str, answer: Res | None, translate: Translat
     return RedirectResponse(f"{form_url}{'&' if '?' in form_url else '?'}{urlencode(query)}", 303)
 
 
-def blocking_request(refusal: Res) -> int | None:
+def blocking_request(refusal: Res | Result) -> int | None:
     """Return the number of the pending request that caused a refusal, if one did."""
     number = refusal.reason.values.get("request") if isinstance(refusal.reason, DetailedReason) else None
     return number if isinstance(number, int) else None
 
 
-def refusal_in_words(answer: Res, translate: Translations) -> str:
+def refusal_in_words(answer: Res | Result, translate: Translations) -> str:
     if overtaking_seq(answer.reason):
         return translate("refused.BOOKING_CHANGED")
     code = answer.code or answer.status

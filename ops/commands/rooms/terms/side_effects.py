@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from nodes.rooms.wire.messages import Receipt
 from ops.commands.rooms.operator_requests import ReplyDetails
+from ops.services.terms.name_conflicts import room_name_warnings
 from ops.services.terms.term_warnings import term_warnings
 from ops.text.formatting import format_count, printable_text
 from ops.text.translations import get_translations
@@ -27,7 +28,8 @@ def with_side_effects(
         if history.is_published(name, receipt.seq - 1) != (is_published := history.is_published(name, receipt.seq)):
             effect = "now see the term" if is_published else "do not see the term; to show it, use --publish"
             notes.append(f"note: lecturers, visitors and calendar feeds {effect}")
-    warnings = list(term_warnings(history, name, get_translations("en")))
+    translate = get_translations("en")
+    warnings = [*term_warnings(history, name, translate), *room_name_warnings(history, translate, name)]
     notes += [f"warning: {warning}" for warning in warnings]
     fields = {**details.fields, "opened": is_new, "warnings": warnings}
     return ReplyDetails(fields, [*details.lines, *map(printable_text, notes)])

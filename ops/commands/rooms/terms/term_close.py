@@ -17,18 +17,22 @@ from ops.commands.rooms.operator_requests import (
     send_and_print_reply,
     validate_request,
 )
+from ops.commands.rooms.terms.overlapping_terms import read_current_history
 from ops.commands.terminal.confirmation import ask_confirmation, yes_option
 from ops.commands.terminal.options import NAME, cluster_options
 from ops.commands.terminal.output import output_option
 from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions
 from ops.config.command_lines import pasteable_command
+from ops.config.time_zone import today
 from ops.errors import OperationError
 from ops.services.logged_settings import current_configuration
 from ops.services.plans import Actor
-from ops.services.terms.lifecycle import plan_closing, preview_closing
+from ops.services.terms.lifecycle import describe_year_losses, plan_closing, preview_closing
 from ops.text.formatting import format_count, printable_text
 from ops.text.output_formats import JSON, TABLE
+from ops.text.translations import get_translations
+from projections.rooms.queries.years import first_day_in_name
 
 
 @click.command()
@@ -44,7 +48,8 @@ def close(name: str, yes: bool, principal: Principal, cluster: ClusterOptions, o
     can never be reused. The log keeps the full history.
 
     In a terminal, the command shows what would end and asks for confirmation; without one it does not ask. It prints
-    what ended, and prints the same if it is repeated.
+    what ended, and prints the same if it is repeated. For a year, it first lists the closures and bookings that are
+    not over; if there are any, it needs confirmation or --yes.
 
     Exit status 0 if the term is closed, 1 if that is refused, 3 if no primary was reached or the outcome is unknown,
     130 after Ctrl-C. If the outcome is unknown, the command to retry is printed.
@@ -59,10 +64,30 @@ def close(name: str, yes: bool, principal: Principal, cluster: ClusterOptions, o
     validate_request(request, principal)
     options = ReplyOptions(_retry_command(request, cluster_flags, principal), cluster, output)
     config = current_configuration(cluster, local_log(cluster))
-    if not yes and sys.stdin is not None and sys.stdin.isatty() and (effect := _describe_closing_effect(name, cluster)):
+    question = f"Close term {printable_text(name)} permanently? It cannot be reopened."
+    can_ask = not yes and sys.stdin is not None and sys.stdin.isatty()
+    if lines := _describe_year_losses(name, cluster):
+        echo("\n".join(map(printable_text, lines)), err=True)
+        ask_confirmation(question, yes)
+    elif can_ask and (effect := _describe_closing_effect(name, cluster)):
         echo(effect, err=True)
-        ask_confirmation(f"Close term {printable_text(name)} permanently? It cannot be reopened.", yes=False)
+        ask_confirmation(question, yes=False)
     send_and_print_reply(config, request, principal, options)
+
+
+def _describe_year_losses(name: str, cluster: ClusterOptions) -> list[str]:
+    """List the coming closures and bookings of a year. Return nothing for any other term, or without a log."""
+    history = read_current_history(cluster) if first_day_in_name(name) else None
+    translate = get_translations("en")
+    losses = None if history is None else describe_year_losses(history, name, today(), translate)
+    if losses is None:
+        return []
+    lines = []
+    for kind, entries in losses._asdict().items():
+        if entries:
+            lines.append(translate(f"terms.year.drops_{kind}", count=len(entries)))
+            lines += [f"  {entry}" for entry in entries]
+    return lines
 
 
 def _describe_closing_effect(name: str, cluster: ClusterOptions) -> str | None:

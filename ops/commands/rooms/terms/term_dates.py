@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from datetime import date
-from functools import partial
 from typing import Final, NoReturn
 
 import click
@@ -29,6 +28,7 @@ from ops.commands.rooms.operator_requests import (
     validate_request,
 )
 from ops.commands.rooms.options.term_dates import parse_break_option, parse_date_option, read_calendar
+from ops.commands.rooms.terms.overlapping_terms import add_rooms_to_years, check_room_names
 from ops.commands.rooms.terms.side_effects import with_side_effects
 from ops.commands.terminal.options import NAME, cluster_options
 from ops.commands.terminal.output import output_option, print_json
@@ -49,6 +49,7 @@ from projections.rooms.commands import SetTermDates
 from projections.rooms.decisions.term_dates import changed_calendar
 from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.term_calendar import Break, TermCalendar
+from projections.rooms.history.store import RequestHistory
 
 SHOWN_MAX: Final = 20
 
@@ -98,6 +99,9 @@ def term_dates(
     the term if necessary. A change is refused if a room would be booked twice or used while closed, or if it would
     shift or drop bookings for specific dates. The command lists the meetings that sections gain and lose.
 
+    With a log on this machine, dates are also refused if the term would overlap one that names a room differently, and
+    the term's rooms are added to the years that it overlaps.
+
     Exit status 0 if the term has these dates, 1 if the servers refuse, 3 if no primary was reached or the outcome is
     unknown, 130 after Ctrl-C. If the outcome is unknown, the command to retry is printed.
 
@@ -120,6 +124,7 @@ def term_dates(
     ).command
     validate_request(request, principal)
     command = dates_command(request, str(principal))
+    check_room_names(cluster, name, command)
     if is_dry_run:
         _preview_and_exit(command, cluster, output)
     retry_command = pasteable_command(
@@ -133,13 +138,13 @@ def term_dates(
     options = ReplyOptions(retry_command, cluster, output)
     config = current_configuration(cluster)
     warn_if_zone_is_unknown()
-    send_and_print_reply(
-        config,
-        request,
-        principal,
-        options,
-        partial(_read_change_details, command, cluster, output),
-    )
+
+    def finish(receipt: Receipt | None) -> ReplyDetails:
+        history = local_log(cluster).after(receipt)
+        add_rooms_to_years(config, history, principal, name)
+        return _describe_change(command, history, output, receipt)
+
+    send_and_print_reply(config, request, principal, options, finish)
 
 
 def _print_term_dates(term_name: str, calendar: TermCalendar | None, cluster: ClusterOptions, output: str) -> None:
@@ -161,11 +166,10 @@ def _preview_and_exit(command: SetTermDates, cluster: ClusterOptions, output: st
     print_dry_run({"semester": command.term}, _build_reply_details(calendar, result.effects, output), output)
 
 
-def _read_change_details(
-    command: SetTermDates, cluster: ClusterOptions, output: str, receipt: Receipt | None
+def _describe_change(
+    command: SetTermDates, history: RequestHistory | None, output: str, receipt: Receipt | None
 ) -> ReplyDetails:
     """Describe the term's dates after a change, and its effects. The reply has neither, so this needs a local log."""
-    history = local_log(cluster).after(receipt)
     seq = 0 if receipt is None else receipt.seq
     if history is None or (calendar := find_term_calendar(history, command.term, {})) is None:
         return build_effect_details(None, output)

@@ -8,7 +8,6 @@ from typing import Any
 
 import click
 
-from es.errors import LogError
 from es.name_validation import normalize_nfc
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import Receipt
@@ -27,6 +26,7 @@ from ops.commands.rooms.options.import_files import (
     read_room_file,
     room_list_options,
 )
+from ops.commands.rooms.terms.overlapping_terms import add_rooms_to_years, read_current_history, rename_in_other_terms
 from ops.commands.rooms.terms.side_effects import with_side_effects
 from ops.commands.terminal.abbreviations import room_list
 from ops.commands.terminal.confirmation import ask_confirmation, yes_option
@@ -40,24 +40,24 @@ from ops.services.logged_settings import current_configuration
 from ops.services.plans import Actor
 from ops.services.server_requests import send_directory_change
 from ops.services.terms.opening import (
-    RoomListEffects,
     TermRoomList,
     allocations_released_by,
     plan_opening,
     preview_room_list,
 )
+from ops.services.terms.renames import RenameStep, RoomListChange
 from ops.text.formatting import format_count, printable_text
 from ops.text.output_formats import JSON, TABLE
 from ops.text.translations import get_translations
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.catalog_preview import CatalogPreview
 from projections.rooms.queries.requests import RequestLifecycle
 
 Names = tuple[tuple[str, str], ...]
 
 
-def _read_change_details(cluster: ClusterOptions, term: str, receipt: Receipt | None) -> ReplyDetails:
+def _describe_change(history: RequestHistory | None, term: str, receipt: Receipt | None) -> ReplyDetails:
     """Describe what a successful command released or affected. In JSON, `released` is null if that is unknown."""
-    history = local_log(cluster).after(receipt)
     if history is None and receipt is not None:
         list_command = pasteable_command("allocations", (), pasteable_option("--term", term), "--all")
         echo(
@@ -92,6 +92,7 @@ def _parse_rename(value: str) -> tuple[str, str]:
     metavar="OLD=NEW",
     help="The room OLD is named NEW in the file. May be repeated.",
 )
+@click.option("--all-terms", is_flag=True, help="Give the rooms the file's names in overlapping terms too.")
 @click.option("--keep-allocations", is_flag=True, help="Refuse rather than release allocations of sample rooms.")
 @yes_option
 @as_option
@@ -101,6 +102,7 @@ def open_term(
     name: str,
     file: Path,
     renamed: Names,
+    all_terms: bool,
     keep_allocations: bool,
     yes: bool,
     principal: Principal,
@@ -117,6 +119,10 @@ def open_term(
     then lack seats or a required feature. It asks for confirmation, and also if an allocated room seems to have been
     renamed; with --yes, use --renamed instead.
 
+    A room must have one name in terms that overlap, so a file that would give it another is refused. --all-terms
+    renames it in each of those terms, after a dry run; if that is interrupted, repeat the command. New rooms are also
+    added to the years that TERM overlaps. All this needs an up-to-date log on this machine.
+
     Exit status 0 if the term has these rooms, 1 if the file has a problem or the servers refuse, 3 if no primary was
     reached or the outcome is unknown, 130 after Ctrl-C. If the outcome is unknown, the command to retry is printed.
 
@@ -124,6 +130,7 @@ def open_term(
     Examples:
       aulario term open 2026-2 --rooms rooms.xlsx --dir cluster
       aulario term open 2026-2 --rooms rooms.csv --kind "Workshop=lab" --yes -o json
+      aulario term open 2026-2 --rooms rooms.csv --renamed "Oak=Oak Hall" --all-terms
     """
     config = current_configuration(cluster, local_log(cluster))
     faculties = config.faculty_names()
@@ -133,7 +140,12 @@ def open_term(
     if room_import.catalog is None:
         raise OperationError(f"{file}: {format_count(len(room_import.problems), 'problem')}; nothing was sent", REFUSED)
     rooms = TermRoomList(name, room_import.catalog, renamed)
-    effects = _preview_on_local_log(rooms, cluster)
+    history = read_current_history(cluster)  # without one, the servers refuse ambiguous changes
+    if history is None and all_terms:
+        raise OperationError(
+            "--all-terms needs an up-to-date log on this machine; run the command on a server", REFUSED
+        )
+    effects = None if history is None else preview_room_list(history, rooms, get_translations("en"))
     if effects is not None and effects.changes is not None and not effects.changes.is_sample:
         for kind, lines in effects.lines_by_kind.items():
             heading = get_translations("en")(f"terms.{kind}", count=len(lines))
@@ -144,7 +156,11 @@ def open_term(
             keep_allocations = not effects.losing  # the user is about to agree to a change that releases nothing
         renamed = (*renamed, *_confirm_renames(effects.changes))
     rooms = rooms._replace(renamed=renamed)
-    request = plan_opening(Actor.with_key(principal), rooms, may_release=not keep_allocations).command
+    steps: Sequence[RenameStep] = ()
+    if history is not None:
+        rooms, steps = _compare_with_other_terms(RoomListChange(history, config, rooms), all_terms)
+    plan = plan_opening(Actor.with_key(principal), rooms, may_release=not keep_allocations)
+    request = plan.command
     validate_request(request, principal)
     ask_confirmation(f"Give term {printable_text(name)} these {format_count(len(room_import.rooms), 'room')}?", yes)
     cluster_flags = cluster.cluster_flag
@@ -154,6 +170,7 @@ def open_term(
         pasteable_option("--rooms", file),
         *pasteable_room_options(room_import, **read_options),
         *(pasteable_option("--renamed", f"{old}={new}") for old, new in renamed),
+        "--all-terms" if all_terms else "",
         "--keep-allocations" if keep_allocations else "",
         "--forget-answers" if read_options["forget_answers"] else "",
         "--yes",
@@ -167,17 +184,25 @@ def open_term(
                 send_directory_change(config, room_import.answers_to_save, principal, "keep the answers")
             except OperationError as error:  # the term has its rooms, which the exit status reports
                 echo(f"warning: {error}; to keep the answers, run `{retry_command}`", err=True)
-        return _read_change_details(cluster, name, receipt)
+        new_history = local_log(cluster).after(receipt)
+        add_rooms_to_years(config, new_history, principal, name)
+        return _describe_change(new_history, name, receipt)
 
+    if steps:
+        rename_in_other_terms(cluster, config, steps, plan, retry_command)
     send_and_print_reply(config, request, principal, ReplyOptions(retry_command, cluster, output), finish)
 
 
-def _preview_on_local_log(rooms: TermRoomList, cluster: ClusterOptions) -> RoomListEffects | None:
-    """Return None if no log is readable here; the servers then refuse ambiguous changes."""
-    try:
-        return preview_room_list(local_log(cluster).current(), rooms, get_translations("en"))
-    except (OperationError, LogError, PermissionError):
-        return None
+def _compare_with_other_terms(change: RoomListChange, all_terms: bool) -> tuple[TermRoomList, Sequence[RenameStep]]:
+    """Return the term's list, and print and return the renames in other terms. Raises TwoRoomNames."""
+    rooms, steps = change.plan(all_terms=all_terms)
+    for step in steps:
+        echo(printable_text(f"Also rename {step.describe(get_translations('en'))}"), err=True)
+    for old, new in change.possible_renames().items():
+        options = f"{pasteable_option('--renamed', f'{old}={new}')} --all-terms"
+        note = f"note: an overlapping term still has {old}; if {new} is the same room, use {options}"
+        echo(printable_text(note), err=True)
+    return rooms, steps
 
 
 def _print_requests_losing_rooms(lifecycles: Sequence[RequestLifecycle], output: str) -> None:

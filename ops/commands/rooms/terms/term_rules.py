@@ -20,6 +20,7 @@ from ops.commands.rooms.operator_requests import (
     send_and_print_reply,
     validate_request,
 )
+from ops.commands.rooms.terms.overlapping_terms import check_room_names
 from ops.commands.rooms.terms.side_effects import with_side_effects
 from ops.commands.terminal.options import NAME, cluster_options
 from ops.commands.terminal.output import output_option, print_json
@@ -116,6 +117,8 @@ def term_rules(name: str, principal: Principal, cluster: ClusterOptions, output:
         return
     request = plan_rules(Actor.with_key(principal), name, changes).command
     validate_request(request, principal)
+    if name in cluster.load_configuration().dates:  # the command may open the term, with those dates
+        check_room_names(cluster, name)
     sender_options = cluster.cluster_flag, principal_retry_option(principal)
     retry_command = pasteable_command("term rules", [name], *_retry_options(changes), *sender_options)
     options = ReplyOptions(retry_command, cluster, output)

@@ -10,14 +10,18 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
 from es.name_validation import clean_text
+from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.schema import Res
 from ops.services.errors import InvalidInput
+from ops.services.terms.name_conflicts import TwoRoomNames, conflict_in_words
 from ops.services.terms.opening import TermRoomList, check_new_term_name, find_source_term, plan_opening
+from ops.services.terms.renames import RoomListChange
 from ops.web.actions.commands import CommandSender
 from ops.web.actions.page_action import PageAction
 from ops.web.forms import read_form
 from ops.web.rooms.pages.administration import term_dates
 from ops.web.rooms.pages.administration.drafts import start_as_draft
+from ops.web.rooms.pages.administration.overlapping_terms import add_rooms_to_years
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.views.links import url_with_query
@@ -27,7 +31,7 @@ from projections.rooms.history.store import RequestHistory
 PATH: Final = "/periodos/nuevo"
 
 
-def build_routes(history: RequestHistory, sender: CommandSender) -> Sequence[PageRoute]:
+def build_routes(config: ClusterConfig, history: RequestHistory, sender: CommandSender) -> Sequence[PageRoute]:
     def render_form(request: Request, name: str = "", error: str = "", *, copies_rules: bool = True) -> Response:
         source = history.terms.get(find_source_term(history))
         return render_template(
@@ -62,12 +66,18 @@ def build_routes(history: RequestHistory, sender: CommandSender) -> Sequence[Pag
 
         action = PageAction(request, "gave a term its rooms", term=name)
         catalog = history.terms[source].catalog
-        plan = plan_opening(action.person.actor, TermRoomList(name, catalog), may_release=False)
+        try:  # the configuration may have dates for the term
+            rooms, _ = RoomListChange(history, config, TermRoomList(name, catalog)).plan(all_terms=False)
+        except TwoRoomNames as error:
+            return show_error(f"{conflict_in_words(error.conflict, translate)} {translate('new_term.two_names')}")
+        plan = plan_opening(action.person.actor, rooms, may_release=False)
         reply = await action.send(sender, plan.command, plan.role)
         if reply is None or isinstance(reply, Res):
             return show_error(translate("terms.unknown") if reply is None else refusal_in_words(reply, translate))
 
         failure = await start_as_draft(request, sender, history, name, catalog, source if "reglas" in form else "")
+        if not await add_rooms_to_years(request, sender, history, name):
+            query[term_dates.YEAR_NOT_UPDATED] = "1"
         return failure or RedirectResponse(url_with_query(term_dates.PATH, query), 303)
 
     return [

@@ -7,6 +7,7 @@ from functools import partial
 from typing import Final
 from uuid import uuid4
 
+from starlette.concurrency import run_in_threadpool
 from starlette.datastructures import FormData
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
@@ -15,13 +16,14 @@ from starlette.responses import RedirectResponse, Response
 from es.name_validation import clean_text
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.messages import DirectoryRequest
-from nodes.rooms.wire.schema import Res
-from ops.config.time_zone import configured_zone, current_moment, today
+from nodes.rooms.wire.schema import DatesRequest, Res
+from ops.config.time_zone import configured_zone, current_moment
 from ops.log.logged_settings import logged_settings_from_history
 from ops.services.errors import InvalidInput
 from ops.services.plans import CommandPlan
-from ops.services.terms.break_preview import BreakPreview, count_classes, preview_break
 from ops.services.terms.date_changes import DateChange, dates_command, plan_dates
+from ops.services.terms.date_preview import DatePreview, count_classes, has_bookings, preview_dates
+from ops.services.terms.name_conflicts import TwoRoomNames, check_term_dates, room_name_warnings
 from ops.services.terms.term_warnings import term_warnings
 from ops.services.terms.time_zone import list_zone_names, plan_time_zone
 from ops.text.dates import date_range_in_words
@@ -29,27 +31,34 @@ from ops.text.effects import schedule_changes_in_words
 from ops.text.refusals import translate_refusal
 from ops.text.translations import Translations
 from ops.web.actions.commands import CommandSender
+from ops.web.actions.dry_runs import dry_run_in_child
 from ops.web.actions.page_action import PageAction
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.administration.drafts import start_as_draft
 from ops.web.rooms.pages.administration.first_steps import first_steps
+from ops.web.rooms.pages.administration.overlapping_terms import add_rooms_to_years
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_page_in_worker, render_template, translations_for
 from ops.web.sessions import current_user, signed_in_user
 from ops.web.views.links import BOOKING_PATH, url_with_query
 from ops.web.views.localization import blocking_request, refusal_in_words
 from ops.web.views.room_map import RoomMapBuilder
-from projections.rooms.commands import ACCEPTED
+from projections.rooms.commands import ACCEPTED, Result
 from projections.rooms.decisions.term_dates import changed_calendar
 from projections.rooms.directory.events import TimeZoneChosen
 from projections.rooms.domain.effects import BookingEffect
-from projections.rooms.domain.term_calendar import Break, InvalidCalendar, InvalidDates, TermCalendar, parse_break
+from projections.rooms.domain.term_calendar import Break, InvalidCalendar, InvalidDates, TermCalendar
 from projections.rooms.events import TermDated
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.effects import effects_of_event
+from projections.rooms.queries.years import is_year
 
 PATH: Final = "/periodos/fechas"
+YEAR_NOT_UPDATED: Final = "faltan_aulas"
+"""A query parameter that reports that a term's rooms could not be added to a year."""
+
+_CHANGE_FIELDS: Final = ("desde", "hasta", "zona", "zona_antes", "pausa", "inicio", "fin", "quita")
 
 
 def build_routes(
@@ -72,6 +81,11 @@ def build_routes(
             for term_break in (calendar.breaks if calendar else ())
         ]
         effects = _effects_of_date_change(follower.history, request.query_params.get("evento", ""))
+        term_is_year = is_year(follower.history, term)
+        warnings = list(term_warnings(follower.history, term, translate))
+        warnings += room_name_warnings(follower.history, translate, term)
+        if YEAR_NOT_UPDATED in request.query_params:
+            warnings.append(translate("room_names.year_not_updated", term=term))
         return render_template(
             request,
             "rooms/term_dates.html",
@@ -88,22 +102,42 @@ def build_routes(
             is_saved="hecho" in request.query_params and not error,
             effects=[(effect.name, list(schedule_changes_in_words(effect, translate))) for effect in effects],
             class_count=count_classes(effects),
-            warnings=list(term_warnings(follower.history, term, translate)),
-            steps=first_steps(current_user(request), follower.history, map_builder, term),
+            warnings=warnings,
+            is_year=term_is_year,
+            steps=() if term_is_year else first_steps(current_user(request), follower.history, map_builder, term),
             action=url_with_query(PATH, {"periodo": term, "volver": _booking_url(request)}),
         )
 
-    def show_break_preview(request: Request, term: str, calendar: TermCalendar, new_break: Break) -> Response:
-        preview = preview_break(follower.history, term, calendar, current_moment())
+    def show_preview(request: Request, term: str, calendar: TermCalendar, form: FormData) -> Response:
+        preview = preview_dates(follower.history, term, calendar, current_moment())
+        old_calendar = map_builder.calendar(term)
+        kind, changed_break = _find_changed_break(old_calendar, calendar)
         return render_template(
             request,
-            "rooms/break_preview.html",
+            "rooms/date_preview.html",
             term=term,
-            new_break=new_break,
-            dates=date_range_in_words(new_break.first, new_break.last, translations_for(request)),
+            kind=kind,
+            changed_break=changed_break,
+            calendar=calendar,
+            old_calendar=old_calendar,
+            date_range=partial(date_range_in_words, translate=translations_for(request)),
             preview=preview,
             notification_key=_notification_key(config, follower.history.is_published(term), preview),
+            fields={name: form[name] for name in _CHANGE_FIELDS if name in form},
+            action=url_with_query(PATH, {"periodo": term, "volver": _booking_url(request)}),
         )
+
+    async def preview_change(
+        request: Request, plan: CommandPlan[DatesRequest], calendar: TermCalendar, form: FormData
+    ) -> Response:
+        """Show what a change would do, or the form with the reason why it would be refused."""
+        command = dates_command(plan.command, str(plan.role))
+        result = await run_in_threadpool(dry_run_in_child, config, command, follower.history.head)
+        if result is not None and (refusal := result.refusal) is not None:
+            reason = _describe_refusal(refusal, translations_for(request))
+            return await show_dates_form(request, reason, form, blocking_request(refusal))
+        render = partial(show_preview, term=command.term, calendar=calendar, form=form)
+        return await render_page_in_worker(render)(request)
 
     async def save_dates(request: Request) -> Response:
         term = require_term(request, map_builder)
@@ -127,28 +161,30 @@ def build_routes(
         action = PageAction(request, "set term dates", term=term)
         is_new_term = term not in follower.history.terms
         plan = plan_dates(action.person.actor, term, _date_change_from_form(form))
+        if is_year(follower.history, term):  # with other dates, it would no longer be a year
+            return await show_dates_form(request, translate("terms.year.fixed_dates"), form)
         try:  # The servers check this too, but explain it only in English.
             calendar = changed_calendar(map_builder.calendar(term), dates_command(plan.command))
+            check_term_dates(follower.history, config, term, calendar)
         except InvalidDates as error:
             return await show_dates_form(request, _describe_date_error(error, translate), form)
-        is_running = not is_new_term and follower.history.terms[term].closed_seq is None and today() in calendar
-        if plan.command.pauses and is_running and "revisar" in form:
-            new_break = parse_break(plan.command.pauses[0])
-            show_preview = partial(show_break_preview, term=term, calendar=calendar, new_break=new_break)
-            return await render_page_in_worker(show_preview)(request)
+        except TwoRoomNames as error:
+            return await show_dates_form(request, error.text(translate), form)
+        if "revisar" in form and calendar != map_builder.calendar(term) and has_bookings(follower.history, term):
+            return await preview_change(request, plan, calendar, form)
         answer = await action.send(sender, plan.command, plan.role)
         if answer is None:
             return await show_dates_form(request, translate("terms.unknown"), form)
         if isinstance(answer, Res):
-            refusal = translate_refusal(answer.reason, translate) or translate.table("refused").get(answer.code or "")
-            refusal = refusal or translate("refused.other", code=answer.code or answer.status)
-            return await show_dates_form(request, refusal, form, blocking_request(answer))
+            return await show_dates_form(request, _describe_refusal(answer, translate), form, blocking_request(answer))
         catalog = map_builder.catalog(term)
         if is_new_term and (failure := await start_as_draft(request, sender, follower.history, term, catalog)):
             return failure
         if zone_plan and (failure := await save_zone(request, zone_plan, form, translate("time_zone.only_dates"))):
             return failure
         query |= {"evento": str(answer.receipt.seq) if answer.receipt else "", "hecho": "1"}
+        if not await add_rooms_to_years(request, sender, follower.history, term):
+            return RedirectResponse(url_with_query(PATH, query | {YEAR_NOT_UPDATED: "1"}), 303)
         return RedirectResponse(_booking_url(request) or url_with_query(PATH, query), 303)
 
     async def save_zone(
@@ -178,8 +214,8 @@ def require_term(request: Request, map_builder: RoomMapBuilder) -> str:
     return term
 
 
-def _notification_key(config: ClusterConfig, is_published: bool, preview: BreakPreview) -> str:
-    """Return the key of the sentence that says whether lecturers get mail about a break."""
+def _notification_key(config: ClusterConfig, is_published: bool, preview: DatePreview) -> str:
+    """Return the key of the sentence that says whether lecturers get mail about new dates."""
     if not is_published:
         return "term_dates.preview.draft"
     if config.mail is None:
@@ -209,6 +245,21 @@ def _date_change_from_form(form: FormData) -> DateChange:
         first = form_values.get("inicio", "")
         return DateChange(pauses=((first, form_values.get("fin") or first, form_values["pausa"]),))
     return DateChange(first=form_values.get("desde", ""), last=form_values.get("hasta", ""))
+
+
+def _describe_refusal(refusal: Res | Result, translate: Translations) -> str:
+    text = translate_refusal(refusal.reason, translate) or translate.table("refused").get(refusal.code or "")
+    return text or translate("refused.other", code=refusal.code or refusal.status)
+
+
+def _find_changed_break(old: TermCalendar | None, new: TermCalendar) -> tuple[str, Break | None]:
+    """Return the kind of a change, as a key in `term_dates.preview.titles`, and the break that it adds or removes."""
+    old_breaks = set(old.breaks if old else ())
+    if added_breaks := set(new.breaks) - old_breaks:
+        return "add", added_breaks.pop()
+    if removed_breaks := old_breaks - set(new.breaks):
+        return "remove", removed_breaks.pop()
+    return "save", None
 
 
 def _describe_date_error(error: InvalidDates, translate: Translations) -> str:

@@ -13,6 +13,7 @@ from es.name_validation import clean_text
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.schema import Res
 from ops.lists.tables.cells import split_labels
+from ops.services.terms.name_conflicts import TwoRoomNames, check_term_dates
 from ops.services.terms.term_rules import (
     STATUSES,
     find_rule_errors,
@@ -44,6 +45,7 @@ from projections.rooms.domain.term_rules import (
     PENDING_MAX,
     TermRules,
 )
+from projections.rooms.queries.years import is_year
 
 # The form's fields have the names of the fields of TermRules.
 _NUMBERS: Final = {"notice_hours": NOTICE_HOURS, "answer_days": ANSWER_DAYS, "pending_max": PENDING_MAX}
@@ -66,6 +68,7 @@ def build_routes(
             errors=errors,
             has_rules=history.rules(term) is not None,
             statuses=STATUSES,
+            is_year=is_year(history, term),
             numbers=_NUMBERS | _LIMITS,
             optional=_LIMITS,
             warnings=list(term_warnings(history, term, translations_for(request))),
@@ -92,7 +95,9 @@ def build_routes(
         translate = translations_for(request)
         values = {name: clean_text(str(form.get(name, ""))) for name in (*TermRules._fields, "status", "shown_status")}
         fields, errors = _parse_form(values, translate)
-        if values["status"] in STATUSES:
+        if is_year(history, term):  # it stays published, and open only to operators
+            new_status = None
+        elif values["status"] in STATUSES:
             # Someone else may have changed the status since the form was shown.
             new_status = None if values["status"] == values["shown_status"] else values["status"]
         elif not values["status"] and values["open_to"] in OPEN_TO:  # the form of 0.5.0
@@ -104,6 +109,10 @@ def build_routes(
         plan = plan_rules(action.person.actor, term, fields, new_status)
         for error in find_rule_errors(plan.command, map_builder.catalog(term)):
             errors[error.field] = error.text(translate)
+        try:  # saving opens a new term, for which the configuration may have dates
+            check_term_dates(history, config, term)
+        except TwoRoomNames as error:
+            errors["form"] = error.text(translate)
         if errors:
             return render_form(request, term, values, errors)
         reply = await action.send(sender, plan.command, plan.role)

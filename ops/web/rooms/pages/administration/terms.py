@@ -10,6 +10,7 @@ from urllib.parse import parse_qs
 from uuid import uuid4
 
 from starlette.concurrency import run_in_threadpool
+from starlette.datastructures import FormData
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
@@ -18,11 +19,22 @@ from es.name_validation import clean_text, find_name_error
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.messages import DirectoryRequest
 from nodes.rooms.wire.schema import Res
+from ops.config.time_zone import today
 from ops.errors import OperationError
 from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.rooms import RoomImport, read_rooms
-from ops.services.terms.lifecycle import plan_closing, plan_current_term
-from ops.services.terms.opening import RoomListEffects, TermRoomList, find_source_term, plan_opening, preview_room_list
+from ops.services.errors import InvalidInput
+from ops.services.terms.lifecycle import describe_year_losses, plan_closing, plan_current_term
+from ops.services.terms.name_conflicts import TwoRoomNames, room_name_warnings
+from ops.services.terms.opening import (
+    RoomListEffects,
+    TermRoomList,
+    check_name_is_not_reserved,
+    find_source_term,
+    plan_opening,
+    preview_room_list,
+)
+from ops.services.terms.renames import RoomListChange
 from ops.services.terms.term_rules import status_of
 from ops.services.terms.term_warnings import term_warnings
 from ops.text.dates import date_range_in_words
@@ -37,6 +49,11 @@ from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.administration.drafts import start_as_draft
 from ops.web.rooms.pages.administration.import_list import import_rows_by_term
+from ops.web.rooms.pages.administration.overlapping_terms import (
+    add_rooms_to_years,
+    preview_other_terms,
+    rename_in_other_terms,
+)
 from ops.web.rooms.pages.uploads.file_downloads import downloadable_files
 from ops.web.rooms.pages.uploads.import_columns import ROOM_FILES, ColumnChooser
 from ops.web.rooms.pages.uploads.import_values import build_column_form
@@ -55,6 +72,7 @@ from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.queries.catalog_preview import requests_losing_rooms
 from projections.rooms.queries.room_status import CLOSED, SHARED, STATES, TAKEN
+from projections.rooms.queries.years import is_year
 
 PATH: Final = "/periodos"
 SEPARATOR: Final = "\t"
@@ -70,6 +88,7 @@ class TermRow(NamedTuple):
     state: str
     calendar: TermCalendar | None
     has_meeting_times: bool = False
+    is_year: bool = False
 
 
 class CatalogUpload(NamedTuple):
@@ -109,7 +128,9 @@ def build_routes(
         warnings: list[str] = []
         for name in follower.history.terms:
             warnings += term_warnings(follower.history, name, translations_for(request))
+        warnings += room_name_warnings(follower.history, translations_for(request))
         term_rows = [_term_row(name, follower, map_builder) for name in reversed(map_builder.terms())]
+        choices = [row.name for row in term_rows if row.state != "closed" and not row.is_year]
         return render_template(
             request,
             "rooms/terms.html",
@@ -117,12 +138,11 @@ def build_routes(
             terms=term_rows,
             warnings=warnings,
             date_range=partial(date_range_in_words, translate=translations_for(request)),
+            current=map_builder.current_term,
             usual=map_builder.default_term,
             rules_of=follower.history.rules,
             status_of=status_of,
-            choices=[row.name for row in term_rows if row.state != "closed"]
-            if follower.history.directory.is_active
-            else [],
+            choices=choices if follower.history.directory.is_active else [],
             is_sample=map_builder.has_sample_rooms(map_builder.default_term),
             is_operator=operator_principal(current_user(request)) is not None,
             **context,
@@ -139,6 +159,10 @@ def build_routes(
         )
         if find_name_error(term):
             return await show_again(error=translate("terms.wrong_name"))
+        try:
+            check_name_is_not_reserved(follower.history, term)
+        except InvalidInput as error:
+            return await show_again(error=error.text(translate))
         if file is None:
             return await show_again(error=translate("lists.no_file"))
         try:
@@ -152,8 +176,8 @@ def build_routes(
                 directory=follower.history.directory,
             )
         except InvalidImportFile as invalid:
-            error = f"{file.name}: {import_error_in_words(invalid, translate)}"
-            return chooser.render_correctable_error(request, file, invalid) or await show_again(error=error)
+            problem = f"{file.name}: {import_error_in_words(invalid, translate)}"
+            return chooser.render_correctable_error(request, file, invalid) or await show_again(error=problem)
         review = chooser.store_for_review(file, room_import)
         is_new_term = term not in follower.history.terms
         earlier_form = parse_qs(str(form.get("pendientes", "")))
@@ -162,16 +186,20 @@ def build_routes(
         key = uploads.store(upload, estimate_parsed_bytes(file.data, row_count))
         return RedirectResponse(f"{PATH}/lista/{key}{'?sin_reglas=1' if 'sin_reglas' in form else ''}", 303)
 
-    async def show_room_list(request: Request) -> Response:
+    async def show_room_list(request: Request, error: str = "", form: FormData | None = None) -> Response:
         upload = uploads.get(request.path_params["key"])
         translate = translations_for(request)
         if upload is None:
             raise HTTPException(404, translate("lists.gone"))
         history, room_import = follower.history, upload.room_import
         effects, losing, changes = RoomListEffects(None, (), {})
+        other_terms = None
         if room_import.catalog is not None:
             rooms = TermRoomList(upload.term, room_import.catalog)
             effects, losing, changes = preview_room_list(history, rooms, translate)
+            # The list is refused unless the user confirms these renames.
+            rooms = rooms._replace(renamed=tuple(effects.questions.items()) if effects else ())
+            other_terms = preview_other_terms(RoomListChange(history, config, rooms), translate)
         source = "" if upload.term in history.terms else find_source_term(history)
         rules = history.rules(source or upload.term)
         catalog = room_import.catalog
@@ -181,6 +209,10 @@ def build_routes(
         return render_template(
             request,
             "rooms/room_list.html",
+            400 if error else 200,
+            error=error,
+            other_terms=other_terms,
+            earlier_form=upload.earlier_form if form is None else {name: form.getlist(name) for name in form},
             rules_source=source if rules else "",
             unmatched_names=rules.unmatched_names(catalog) if rules and catalog else (),
             upload=upload,
@@ -208,9 +240,15 @@ def build_routes(
         if not set(losing()) <= set(displayed):
             return RedirectResponse(f"{request.url.path}?rechazo={CHANGED}", 303)
         action = PageAction(request, "gave a term its rooms", term=upload.term)
+        try:
+            rooms, steps = RoomListChange(follower.history, config, rooms).plan(all_terms="todos" in form)
+        except TwoRoomNames as error:
+            return await show_room_list(request, error.text(translations_for(request)), form)
         plan = plan_opening(
             action.person.actor, rooms, may_release=bool(displayed), transaction_id=upload.transaction_id
         )
+        if steps and (problem := await rename_in_other_terms(request, sender, config, follower.history, steps, plan)):
+            return await show_room_list(request, problem, form)
         answer = await action.send(sender, plan.command, plan.role)
         if answer is None or isinstance(answer, Res):
             return redirect_with_refusal(request.url.path, answer, translations_for(request))
@@ -223,6 +261,9 @@ def build_routes(
             answer = await action.send(sender, DirectoryRequest(str(uuid4()), answers), plan.role)
             if answer is None or (isinstance(answer, Res) and answer.status != ACCEPTED):
                 return redirect_with_refusal(request.url.path, answer, translations_for(request))
+        if not await add_rooms_to_years(request, sender, follower.history, upload.term):
+            problem = translations_for(request)("room_names.year_not_updated", term=upload.term)
+            return await show_room_list(request, problem, form)
         return RedirectResponse(day_url(upload.term, None), 303)
 
     async def show_close_term_form(request: Request) -> Response:
@@ -234,6 +275,7 @@ def build_routes(
             request,
             "rooms/close_term.html",
             term=term,
+            losses=describe_year_losses(follower.history, name, today(), translations_for(request)),
             groups=len(follower.room_status.timed_requests(name)),
             id=request.query_params.get("id") or str(uuid4()),
             is_wrong="mal" in request.query_params,
@@ -261,6 +303,8 @@ def build_routes(
         action = PageAction(request, "chose the current term", term=name)
         try:
             plan = plan_current_term(lambda: follower.history, config, action.person.actor, name)
+        except InvalidInput as error:
+            raise HTTPException(400, error.text(translations_for(request))) from None
         except OperationError as error:
             raise HTTPException(404, str(error)) from None
         answer = await action.send(sender, DirectoryRequest(str(uuid4()), plan.command), plan.role)
@@ -292,7 +336,13 @@ def _term_row(term_name: str, follower: LogFollower, map_builder: RoomMapBuilder
     has_meeting_times = map_builder.grid_extent(term_name) is not None
     total = sum(counts[room_state] for room_state in STATES if room_state != CLOSED)
     return TermRow(
-        term_name, total, counts[TAKEN] + counts[SHARED], state, map_builder.calendar(term_name), has_meeting_times
+        term_name,
+        total,
+        counts[TAKEN] + counts[SHARED],
+        state,
+        map_builder.calendar(term_name),
+        has_meeting_times,
+        is_year(follower.history, term_name),
     )
 
 

@@ -1,0 +1,84 @@
+"""Internal: keep the rooms of overlapping terms alike, for the pages that change a term."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from functools import partial
+from typing import NamedTuple
+
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+
+from nodes.config.cluster import ClusterConfig
+from nodes.rooms.wire.schema import OpenRequest, Res
+from ops.services.plans import CommandPlan
+from ops.services.terms.name_conflicts import TwoRoomNames, conflict_in_words
+from ops.services.terms.opening import plan_opening
+from ops.services.terms.renames import RenameStep, RoomListChange, find_refused_step
+from ops.services.terms.years import plan_year_additions
+from ops.text.refusals import rename_collision_in_words
+from ops.text.translations import Translations
+from ops.web.actions.commands import CommandSender
+from ops.web.actions.dry_runs import run_on_state_in_child
+from ops.web.actions.page_action import PageAction
+from ops.web.server import translations_for
+from ops.web.sessions import signed_in_user
+from ops.web.views.localization import refusal_in_words
+from projections.rooms.history.store import RequestHistory
+
+
+class OtherTermsPreview(NamedTuple):
+    """What a room list means for the overlapping terms. With a `problem`, renaming in all terms would not help."""
+
+    conflicts: Sequence[str] = ()
+    steps: Sequence[str] = ()
+    possible_renames: Mapping[str, str] = {}
+    problem: str = ""
+
+
+def preview_other_terms(change: RoomListChange, translate: Translations) -> OtherTermsPreview:
+    conflicts = [conflict_in_words(conflict, translate) for conflict in change.added_conflicts()]
+    try:
+        _, steps = change.plan(all_terms=True)
+    except TwoRoomNames as error:
+        return OtherTermsPreview(problem=error.text(translate)) if conflicts else OtherTermsPreview()
+    return OtherTermsPreview(conflicts, [step.describe(translate) for step in steps], change.possible_renames())
+
+
+async def rename_in_other_terms(
+    request: Request,
+    sender: CommandSender,
+    config: ClusterConfig,
+    history: RequestHistory,
+    steps: Sequence[RenameStep],
+    own_plan: CommandPlan[OpenRequest],
+) -> str:
+    """Dry-run the steps and the term's own list, and then send the steps. Return "", or why they are not all done."""
+    translate = translations_for(request)
+    plans = [plan_opening(signed_in_user(request).actor, step.rooms, may_release=False) for step in steps]
+    dry_run = partial(find_refused_step, plans=[*plans, own_plan])
+    # In a list, because None also means that no log could be read.
+    outcome = await run_in_threadpool(run_on_state_in_child, config, history.head, lambda state: [dry_run(state)])
+    if outcome is None:
+        return translate("room_names.no_dry_run")
+    if (refused := outcome[0]) is not None:
+        reason = rename_collision_in_words(refused.refusal.reason, translate)
+        reason = reason or refusal_in_words(refused.refusal, translate)
+        return f"{translate('room_names.step_refused', term=refused.term)} {reason}"
+    for plan in plans:
+        action = PageAction(request, "gave a term its rooms", term=plan.command.term)
+        answer = await action.send(sender, plan.command, plan.role)
+        if answer is None or isinstance(answer, Res):
+            reason = "" if answer is None else refusal_in_words(answer, translate)
+            return f"{translate('room_names.unfinished', term=plan.command.term)} {reason}"
+    return ""
+
+
+async def add_rooms_to_years(request: Request, sender: CommandSender, history: RequestHistory, term: str) -> bool:
+    """Return whether all years have the rooms now."""
+    for plan in plan_year_additions(history, signed_in_user(request).actor, term):
+        action = PageAction(request, "gave a term its rooms", term=plan.command.term)
+        answer = await action.send(sender, plan.command, plan.role)
+        if answer is None or isinstance(answer, Res):
+            return False
+    return True
