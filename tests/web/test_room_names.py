@@ -162,6 +162,14 @@ def test_an_existing_pair_only_warns_and_can_be_repaired(site, registrar, tmp_pa
     assert registrar.rooms(short) == ["Yew"]
 
 
+def test_today_warns_only_operators_of_two_names(site, registrar, check_look):
+    open_with_two_names(registrar, "Spruce", "SPRUCE")
+    page = site.browse("/hoy")
+    assert "«SPRUCE»" in page.text("#room-names")
+    check_look(page, "today-two-names")
+    assert site.browse("/hoy", "faculty:1").count("#room-names") == 0
+
+
 def test_the_page_asks_about_a_room_that_only_another_term_has_booked(registrar, check_look):
     fall, short = registrar.open(["Cedar"], FALL), registrar.open(["Cedar"], OCTOBER)
     registrar.book(fall, "Logic")

@@ -15,6 +15,7 @@ from starlette.responses import RedirectResponse, Response
 
 from nodes.config.cluster import ClusterConfig
 from ops.config import time_zone
+from ops.services.terms.name_conflicts import room_name_warnings
 from ops.text.dates import date_in_words
 from ops.text.today import term_position_in_words
 from ops.text.translations import Translations
@@ -124,6 +125,7 @@ def build_routes(
             is_operator=operator_principal(person) is not None,
             steps=first_steps(person, history, map_builder, overview.term),
             rules=history.rules(overview.term),
+            name_warnings=room_name_warnings(history, translate) if operator_principal(person) else (),
             **pending_requests_context(request, history, answer_results),
             tour_links=tour_links(directory, person, overview),
             tour_list_url=LIST_PATH,
