@@ -248,6 +248,9 @@ def test_reopen_acts_on_the_term_that_has_the_closure_and_names_one_that_remains
     assert "Oak stays closed by term Block, November 16 to 20" in output
     assert "Oak open" not in output
     token = site.run("web", "token", "new", "sis", "--as", "operator:local").strip()
-    assert "Oak stays closed by term Block" in put_correction(site, token, term="Fall", reopens=["Oak"], reason="done")["warning"]
+    assert (
+        "Oak stays closed by term Block"
+        in put_correction(site, token, term="Fall", reopens=["Oak"], reason="done")["warning"]
+    )
     site.run(*reopen, "--across-terms")
     assert book(site, "Talk", "Fall", "2026-11-17 14-15", "Oak") == "ACCEPTED"

@@ -12,6 +12,7 @@ from ops.services.errors import InvalidInput
 from ops.services.plans import Actor
 from ops.services.terms.opening import TermRoomList
 from ops.services.terms.renames import RoomListChange
+from ops.services.terms.room_names import RoomNames
 from ops.services.terms.years import Year, merge_room_lists, plan_year_opening
 from ops.text.translations import get_translations
 from projections.rooms.domain.catalog import Catalog, Room
@@ -244,4 +245,4 @@ def test_a_year_takes_the_names_of_the_terms_that_it_overlaps(site, registrar):
     ],
 )
 def test_a_merged_list_has_each_space_once(rooms, other_rooms, merged):
-    assert merge_room_lists([catalog_of(*rooms), catalog_of(*other_rooms)]).ids == merged
+    assert merge_room_lists([catalog_of(*rooms), catalog_of(*other_rooms)], RoomNames()).ids == merged

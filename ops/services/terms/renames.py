@@ -6,11 +6,11 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from es.machine import Accepted
 from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.configured_machine import configured_calendars
 from nodes.rooms.wire.schema import OpenRequest
+from ops.services.bookings.correction_effects import apply_command
 from ops.services.plans import CommandPlan
 from ops.services.terms.name_conflicts import TwoRoomNames, added_conflicts, term_in_words
 from ops.services.terms.opening import TermRoomList
@@ -30,7 +30,6 @@ from projections.rooms.commands import OpenTerm, Result
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.name_matching import guess_renamed_rooms
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.machine import NAME, RoomsMachine
 
 
 class RenameStep(NamedTuple):
@@ -157,16 +156,8 @@ def _renamed_catalog(catalog: Catalog, new_names: Mapping[str, str]) -> Catalog:
 
 def find_refused_step(state: Fold, plans: Sequence[CommandPlan[OpenRequest]]) -> RefusedStep | None:
     """Dry-run room lists in order. This changes `state`, so it must be a copy that the caller has rebuilt."""
-    machine = state.machines[NAME]
-    assert isinstance(machine, RoomsMachine)
-    seq = state.seq
     for plan in plans:
-        request = plan.command
-        command = OpenTerm(**request._asdict(), actor=str(plan.role))
-        decision = machine.decide_at(command, 0, None)
-        if isinstance(decision.answer, Result):
-            return RefusedStep(request.term, decision.answer)
-        for event in decision.events if isinstance(decision, Accepted) else ():
-            seq += 1
-            machine.evolve(event, seq, 0)
+        answer = apply_command(state, OpenTerm(**plan.command._asdict(), actor=str(plan.role)), None)
+        if isinstance(answer, Result):
+            return RefusedStep(plan.command.term, answer)
     return None

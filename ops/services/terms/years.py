@@ -179,16 +179,16 @@ def plan_year_additions(history: RequestHistory, actor: Actor, name: str) -> lis
     return plans
 
 
-def merge_room_lists(catalogs: Iterable[Catalog], names: RoomNames | None = None) -> Catalog:
+def merge_room_lists(catalogs: Iterable[Catalog], names: RoomNames) -> Catalog:
     """Return the rooms of the first catalog, and those that only later ones have. Later sample rooms are omitted.
 
-    A room keeps the first of its names. With `names`, that includes the rooms that a term has renamed.
+    A room keeps the first of its names.
     """
     base, *others = catalogs
     merged = Catalog.in_given_order(base.current_rooms)
     for catalog in others:
         if not catalog.is_sample:
-            merged = _with_rooms_of(merged, catalog, names or RoomNames())
+            merged = _with_rooms_of(merged, catalog, names)
     return merged
 
 
