@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
 from typing import Final, NamedTuple
 
+from ops.services.calendars.class_bookings import course_booking_numbers, section_booking_numbers
 from projections.rooms.directory.grants import PERSON
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.name_matching import normalize_name
@@ -18,6 +19,7 @@ from projections.rooms.queries.timetable import program_names
 ROOM: Final = "room"
 BUILDING: Final = "building"
 PROGRAM: Final = "program"
+SECTION: Final = "section"
 
 _NO_ROOM: Final = "Sin aula / No room"
 """The location of a person's meeting that has no room. A calendar application does not state its user's language."""
@@ -99,11 +101,27 @@ def select_sections(
     return TermSections(term_history.calendar_at(seq), sections, rooms)
 
 
-def select_sections_by_number(history: RequestHistory, term: str, numbers: Collection[int]) -> TermSections:
-    """Like `select_sections`, for the requests with these numbers."""
+def _select_sections_by_number(history: RequestHistory, term: str, numbers: Collection[int]) -> TermSections:
+    """Like `select_sections`, for those requests with these numbers that belong to the term."""
     term_history = history.terms[term]
-    bookings = [booking for booking in _bookings_with_meetings(history, term_history) if booking.number in numbers]
-    return TermSections(term_history.calendar_at(history.seq), tuple(map(_build_calendar_section, bookings)))
+    sections = []
+    for booking in map(history.booking_by_number, sorted(numbers)):
+        if booking.term is term_history:
+            final = booking.at(term_history.last_seq or history.seq)
+            if _has_meetings(final):
+                sections.append(_build_calendar_section(final))
+    return TermSections(term_history.calendar_at(history.seq), tuple(sections))
+
+
+def select_subject_sections(
+    history: RequestHistory, terms: Sequence[str], kind: str, name: str
+) -> tuple[TermSections, ...]:
+    """Return the sections of a room or building, or all that a course or section attends, in each of these terms."""
+    if kind in (ROOM, BUILDING):
+        return tuple(select_sections(history, term, **{kind: name}) for term in terms)
+    find_numbers = course_booking_numbers if kind == PROGRAM else section_booking_numbers
+    numbers = find_numbers(history, terms, name)
+    return tuple(_select_sections_by_number(history, term, numbers) for term in terms)
 
 
 def _selected_single_room_ids(term: TermRoomHistory, room: str | None, building: str | None) -> tuple[str, ...]:
@@ -119,7 +137,7 @@ def select_feed_sections(history: RequestHistory, kind: str, name: str) -> tuple
     """Return the sections of a room, building, program or person in all terms that feeds show."""
     if kind == PERSON:
         return _select_personal_sections(history, name)
-    return tuple(select_sections(history, term, **{kind: name}) for term in terms_shown_in_feeds(history))
+    return select_subject_sections(history, terms_shown_in_feeds(history), kind, name)
 
 
 def _select_personal_sections(history: RequestHistory, account: str) -> tuple[TermSections, ...]:

@@ -64,6 +64,7 @@ class ProgramScheduleCache:
         """The terms and weekly meetings of each program."""
         self._terms_by_day: Sequence[Sequence[str]] = ()
         """The terms that apply today and on each of the next seven days."""
+        self._term = ""
         self._last_read_seq = -1
         self._next_refresh_s = 0.0
         self._current_date_and_minute = date.min, 0
@@ -89,7 +90,7 @@ class ProgramScheduleCache:
             return None
         meetings = filter(None, starmap(self._next_occurrence, self._meetings_by_program.get(group, ())))
         days = _upcoming_days(self._history, meetings, *self._current_date_and_minute, translate)
-        return ProgramSchedule(self._terms_by_day[0][0], *_split_visible_and_collapsed(days))
+        return ProgramSchedule(self._term, *_split_visible_and_collapsed(days))
 
     def _next_occurrence(self, term: str, meeting: Meeting) -> Meeting | None:
         """Return None if a meeting is not in this room the next time that its hour comes."""
@@ -122,10 +123,11 @@ class ProgramScheduleCache:
         history = self._history
         by_program = defaultdict(list)
         self._last_read_seq = history.seq
-        self._terms_by_day = [
-            self._map_builder.terms_for_date(today + timedelta(days_ahead)) for days_ahead in range(len(DAYS) + 1)
-        ]
+        days = [today + timedelta(days_ahead) for days_ahead in range(len(DAYS) + 1)]
+        self._terms_by_day = [self._map_builder.terms_for_date(day, with_years=True) for day in days]
         hidden_terms = terms_being_prepared(history)
+        published_terms = (term for term in self._map_builder.terms_for_page(today) if term not in hidden_terms)
+        self._term = next(published_terms, self._map_builder.default_term)
         for term in dict.fromkeys(chain.from_iterable(self._terms_by_day)):
             if term in history.terms and history.terms[term].closed_seq is None and term not in hidden_terms:
                 for meeting in weekly_timetable(history, term, today=today):

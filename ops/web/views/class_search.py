@@ -23,6 +23,7 @@ from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CLOSED, CONFIRMED, DENIED, HELD, RELEASED, RequestHistory
 from projections.rooms.queries.dated_schedule import MOVED
 from projections.rooms.queries.pending_decisions import open_denials
+from projections.rooms.queries.years import is_year
 
 CLASSES_MAX: Final = 30
 MEETING_DAYS_MAX: Final = 3
@@ -71,8 +72,10 @@ def find_classes(history: RequestHistory, context: ScheduleContext, text: str) -
         # A make-up class has only the name of its class, so a search for the title would miss it.
         numbers = make_up_numbers(history, visible) - {booking.number for booking in visible}
         make_ups = [history.booking_by_number(number) for number in sorted(numbers)]
+        make_ups = [booking for booking in make_ups if booking.term.name not in context.terms.hidden]
         bookings += visible + _visible_bookings(history, term, make_ups, audience)
-    bookings.sort(key=relevance)
+    # A make-up class in a year is found both with its class and by its own name.
+    bookings = sorted({booking.number: booking for booking in bookings}.values(), key=relevance)
     classes = []
     for booking in bookings[:CLASSES_MAX]:
         found = _describe_class(context, booking)._replace(has_phrase=has_phrase(booking))
@@ -94,13 +97,11 @@ def _days_until(found: FoundClass, today: date) -> float:
 
 def _searched_terms(history: RequestHistory, context: ScheduleContext) -> list[str]:
     """Return the page's term, and the other open ones that are running or have yet to begin."""
-    terms = [context.schedule.term]
+    terms = [context.term]
     for name, term in history.terms.items():
         calendar = term.calendar_at(history.seq)
-        rules = history.rules(name)
-        is_hidden = context.builder.audience.is_public and rules is not None and rules.is_being_prepared
         is_current = term.closed_seq is None and calendar is not None and calendar.last >= context.today
-        if is_current and not is_hidden and name not in terms and context.schedule.calendar is not None:
+        if is_current and name not in (*terms, *context.terms.hidden) and context.calendar is not None:
             terms.append(name)
     return terms
 
@@ -148,9 +149,9 @@ def _describe_class(context: ScheduleContext, booking: Booking) -> FoundClass:
         place = abbreviate_room_ids(list(dict.fromkeys(rooms))) or translate("search.no_room")
         lines = [MeetingLine(meetings_in_words(times, translate) or translate("week.all_day"), place, not rooms)]
     title = "" if booking.requirements.title == booking.name else booking.requirements.title
-    if booking.term.name != context.schedule.term:
+    if booking.term.name != context.term and not is_year(booking.history, booking.term.name):
         title = " · ".join(filter(None, (title, booking.term.name)))
-    return FoundClass(booking.full_name, title, _class_url(context, booking, day), lines, day)
+    return FoundClass(booking.full_name, title, _class_url(context, booking), lines, day)
 
 
 def _next_meetings(context: ScheduleContext, booking: Booking) -> dict[date, list[MeetingLine]]:
@@ -200,11 +201,12 @@ def _describe_day(context: ScheduleContext, booking: Booking, day: date) -> Iter
             yield MeetingLine(when, translate("search.moved", rooms=rooms) if is_moved else rooms)
 
 
-def _class_url(context: ScheduleContext, booking: Booking, day: date | None) -> str:
+def _class_url(context: ScheduleContext, booking: Booking) -> str:
     audience = context.builder.audience
     if not audience.is_public or _is_own(booking, audience):
         return request_url(booking.number)
     if booking.owner or booking.state == DENIED:
         return ""
     subject = {"programa" if booking.name == booking.program else "grupo": booking.name}
-    return url_with_query(audience.week_path, {"periodo": booking.term.name, **subject, "fecha": str(day or "")})
+    term = context.term_parameter if booking.term.name == context.term else ""
+    return url_with_query(audience.week_path, {"periodo": term, **subject})

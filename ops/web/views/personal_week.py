@@ -18,6 +18,7 @@ from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, DENIED, RequestHistory
 from projections.rooms.queries.personal_bookings import PersonalBooking, personal_bookings, scheduled_among
 from projections.rooms.queries.request_schedules import schedule_of_booking
+from projections.rooms.queries.years import is_year
 
 
 class WeekEntry(NamedTuple):
@@ -41,7 +42,7 @@ class PersonalWeek:
         self._translate = translate
         self.days = [monday + timedelta(offset) for offset in range(7)]
         meetings = _meetings_by_booking(history, account, min(monday, today()))
-        bookings = sorted(meetings, key=_date_sort_key)
+        bookings = sorted(meetings, key=lambda booking: (_term_sort_key(booking), _date_sort_key(booking)))
         self._meetings = {booking: meetings[booking] for booking in bookings}
         # A booking that was replaced or undone keeps its past meetings, but must not be listed as a cancelled class.
         replaced = {former.row for booking in bookings for former in booking.replaced_bookings if former.release}
@@ -138,6 +139,18 @@ def _meetings_by_booking(history: RequestHistory, account: str, since: date) -> 
         elif booking.owner:
             meetings[booking] = []
     return meetings
+
+
+def term_heading(booking: Booking, translate: Translations) -> str:
+    """Return the heading under which a booking is listed. A year's name would mean nothing to a lecturer."""
+    term = booking.term.name
+    return translate("my_week.outside_terms") if is_year(booking.history, term) else term
+
+
+def _term_sort_key(booking: Booking) -> tuple[bool, date, str]:
+    """Sort terms by their first day, and years last."""
+    term = booking.term.name
+    return is_year(booking.history, term), booking.calendar.first if booking.calendar else date.min, term
 
 
 def _date_sort_key(booking: PersonalBooking) -> tuple[date, int]:

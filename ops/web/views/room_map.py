@@ -44,7 +44,7 @@ from projections.rooms.queries.room_status import FREE, HELD, SHARED, TAKEN, Roo
 from projections.rooms.queries.term_order import dated_terms, open_terms, upcoming_terms
 from projections.rooms.queries.timetable import TimetableExtent, timetable_extent
 from projections.rooms.queries.upcoming import today_if_running
-from projections.rooms.queries.years import is_year
+from projections.rooms.queries.years import is_year, open_years
 
 MOBILE = "mobile"
 """A display-only state for a classroom that serves as a lab."""
@@ -195,11 +195,13 @@ class RoomMapBuilder:
         is_past = day < time_zone.today()
         return terms_on(self._follower.history, day, default, with_closed=is_past, with_years=with_years) or [default]
 
-    def term_for_times(self, times: str, default: str) -> str:
-        """Return the first open term that contains the dates of a search, or else `default`. It is never a year."""
-        others = open_terms(self._follower.history, self.current_term)
-        for term in (default, *others) if has_dated_meetings(times.strip()) else ():
-            if parse_times_input(times, self.calendar(term), get_translations("en")).hours:
+    def term_for_times(self, times: str, default: str, hidden_terms: Collection[str] = ()) -> str:
+        """Return the first open term, or else the year, that contains the dates of a search, or else `default`."""
+        if not has_dated_meetings(times.strip()):
+            return default
+        history = self._follower.history
+        for term in (default, *open_terms(history, self.current_term), *open_years(history)):
+            if term not in hidden_terms and parse_times_input(times, self.calendar(term), get_translations("en")).hours:
                 return term
         return default
 

@@ -127,7 +127,7 @@ class BlockBuilder:
     """Build the blocks of one page.
 
     `attendee_count` and `features` are passed on to the booking form. Meetings that contain the text `search_text` are
-    marked.
+    marked. `links_name_dates` is false if the reader chose no term or date, and so may save a link for good.
     """
 
     schedule: DatedSchedule
@@ -139,6 +139,11 @@ class BlockBuilder:
     attendee_count: int = 0
     features: str = ""
     search_text: str = ""
+    is_year: bool = False
+    links_name_dates: bool = True
+
+    def find_room(self, room_id: str) -> Room | None:
+        return next((room for room in self.schedule.catalog.current_rooms if room.id == room_id), None)
 
     def visible_meetings(self, meetings: Iterable[ScheduledMeeting]) -> list[ScheduledMeeting]:
         return [meeting for meeting in meetings if not self._is_hidden(meeting)]
@@ -251,7 +256,7 @@ class BlockBuilder:
         return self.is_open and may_book and self.schedule.covers(day) and not is_past
 
     def booking_form_url(self, room: Room, day: date, start: int, end: int) -> str:
-        term = self.schedule.term
+        term = "" if self.is_year else self.schedule.term  # the form finds a year by the date
         return booking_url(
             term=term, room=room.id, day=day, start=start, end=end, people=self.attendee_count, features=self.features
         )
@@ -306,7 +311,8 @@ class BlockBuilder:
         if self.audience.is_public and meeting.owner:  # it belongs to no course that has a week of its own
             return request_url(meeting.request) if self.audience.owns(meeting) else ""
         if self.audience.is_public:
-            return url_with_query(self.audience.week_path, {"programa": meeting.program, "fecha": str(meeting.day)})
+            day = str(meeting.day) if self.links_name_dates else ""
+            return url_with_query(self.audience.week_path, {"programa": meeting.program, "fecha": day})
         room, change = meeting.room.id if meeting.room else "", meeting.change
         if change is not None and change.to is not None:
             return meeting_url(meeting.request, change.to.day, change.to.start, next(iter(change.rooms), ""))
@@ -323,7 +329,7 @@ class BlockBuilder:
         details = [] if closure.room == room.id else [closure.room]
         if not self.audience.is_public:
             details.append(translated_reason(closure.reason, self.translate))
-            url = url_with_query("/aulas", {"periodo": self.schedule.term, "aula": closure.room})
+            url = url_with_query("/aulas", {"periodo": part.term, "aula": closure.room})
         times = self._format_time_range(part.start, part.end)
         return Block("closed", part.start, part.end, times, self.translate("placements.closed"), url, details=details)
 

@@ -12,12 +12,13 @@ from starlette.requests import Request
 from ops.config import time_zone
 from ops.text.dates import date_in_words
 from ops.web.server import translations_for
-from ops.web.views.booking_limits import BookingLimits, terms_being_prepared
+from ops.web.views.booking_limits import BookingLimits
 from ops.web.views.links import url_with_query
 from ops.web.views.room_map import RoomMapBuilder
 from ops.web.views.schedule_blocks import Audience, BlockBuilder
+from ops.web.views.visible_terms import VisibleTerms, term_for_page
 from ops.web.views.week_grid import grid_extent_for
-from projections.rooms.domain.term_calendar import YEARS, InvalidDates, parse_date
+from projections.rooms.domain.term_calendar import YEARS, InvalidDates, TermCalendar, parse_date
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_schedule import DatedSchedule
 from projections.rooms.queries.overview import nearest_day, terms_on
@@ -25,12 +26,17 @@ from projections.rooms.queries.timetable import TimetableExtent
 
 
 class ScheduleContext(NamedTuple):
-    """The date and term of a page. `term_parameter` is empty if the date alone selects the term.
+    """The date and term of a page.
 
-    `has_map` is true for a term that is allocated by the whole week, which only the room map shows well.
+    term             the term that the page names, and whose reports it links to
+    builder          the builder for `day`; between terms, it has the rooms and rules of the year
+    term_parameter   empty unless the reader chose a term that the date alone would not select
+    has_map          true for a term that is allocated by the whole week, which only the room map shows well
     """
 
     day: date
+    term: str
+    terms: VisibleTerms
     builder: BlockBuilder
     extent: TimetableExtent
     term_parameter: str
@@ -41,12 +47,30 @@ class ScheduleContext(NamedTuple):
         return self.builder.schedule
 
     @property
+    def calendar(self) -> TermCalendar | None:
+        return self.terms.builder(self.term).schedule.calendar
+
+    @property
     def today(self) -> date:
         return self.builder.now.date()
 
+    @property
+    def term_covers_today(self) -> bool:
+        return self.calendar is None or self.today in self.calendar
+
+    def builder_on(self, day: date, room: str = "") -> BlockBuilder:
+        return self.terms.builder_on(day, self.term, room)
+
+    def is_bookable_date(self, day: date) -> bool:
+        """Return whether a term or year that the reader may see contains a date."""
+        return self.builder_on(day).schedule.covers(day)
+
     def url(self, path: str, day: date | None = None, **fields: str) -> str:
-        """Return a URL for this term and date, or for another date."""
-        return url_with_query(path, {"periodo": self.term_parameter, **fields, "fecha": str(day or self.day)})
+        """Return a URL for `day`, or for the page's date. That is named only if the reader chose a term or date."""
+        # Without a date, /aulas shows the map of a term that has one.
+        if day is None and (self.builder.links_name_dates or self.has_map):
+            day = self.day
+        return url_with_query(path, {"periodo": self.term_parameter, **fields, "fecha": str(day or "")})
 
     def with_year(self, text: str) -> str:
         """Append the year to the description of the page's date, unless it is the current one."""
@@ -57,20 +81,23 @@ class ScheduleContext(NamedTuple):
     def describe_term_position(self, days: tuple[date, ...]) -> str:
         """Say where these days lie in the term, and whether it is closed: `Term 2026-2, week 7 of 16.`"""
         line = self._position_in_term(days)
-        if self.builder.is_open:
+        if self.terms.builder(self.term).is_open:
             return line
-        return f"{line} {self.builder.translate('today.term.closed', term=self.schedule.term)}"
+        return f"{line} {self.builder.translate('today.term.closed', term=self.term)}"
 
     def _position_in_term(self, days: tuple[date, ...]) -> str:
-        translate, term, calendar = self.builder.translate, self.schedule.term, self.schedule.calendar
+        translate, term, calendar = self.builder.translate, self.term, self.calendar
         if calendar is None:
             return translate("schedule.undated", term=term)
+        first = f"{date_in_words(calendar.first, translate)} ({calendar.first.year})"
+        last = f"{date_in_words(calendar.last, translate)} ({calendar.last.year})"
+        if self.terms.builder(term).is_year:
+            return translate("schedule.year", first=first, last=last)
         day = next((day for day in days if day in calendar), None)
-        if day is None:
-            first = f"{date_in_words(calendar.first, translate)} ({calendar.first.year})"
-            last = f"{date_in_words(calendar.last, translate)} ({calendar.last.year})"
-            return translate("schedule.outside", term=term, first=first, last=last)
-        return translate("today.term.week", term=term, week=calendar.week_of(day), weeks=calendar.week_count)
+        if day is not None:
+            return translate("today.term.week", term=term, week=calendar.week_of(day), weeks=calendar.week_count)
+        dates = translate("schedule.outside", term=term, first=first, last=last)
+        return f"{translate('schedule.between_terms')}. {dates}" if self.builder.is_year else dates
 
 
 def schedule_context(
@@ -79,31 +106,36 @@ def schedule_context(
     map_builder: RoomMapBuilder,
     audience: Audience,
     weekday: int | None = None,
+    default_day: date | None = None,
 ) -> ScheduleContext:
     """Read `periodo` and `fecha`. Raises a 400 for an invalid date and a 404 for an unknown term.
 
-    Without a date, the page shows today or the term's nearest day, or else the next `weekday` from then on.
+    Without a date, the page shows `default_day`, today or the term's nearest day, or the next `weekday` from then on.
     """
-    translate = translations_for(request)
-    now = time_zone.now()
-    day = requested_day(request)
-    hidden_terms = terms_being_prepared(history) if audience.is_public else set()
-    term = requested_term(request, history, map_builder, day, hidden_terms)
-    calendar = map_builder.calendar(term)
+    chosen_day = requested_day(request)
+    chosen_term = request.query_params.get("periodo", "")
+    has_choice = bool(chosen_day or chosen_term) or weekday is not None
+    terms = VisibleTerms(history, map_builder, audience, translations_for(request), links_name_dates=has_choice)
+    day = chosen_day or default_day
+    term = requested_term(request, history, map_builder, day, terms.hidden)
     if day is None:
-        day = nearest_day(calendar, now.date())
+        calendar = map_builder.calendar(term)
+        day = nearest_day(calendar, terms.now.date()) if chosen_term else terms.default_day
         if weekday is not None:
-            day += timedelta((weekday - day.weekday()) % 7)
-            if calendar is not None and day > calendar.last:
-                day -= timedelta(weeks=1)
-    schedule = DatedSchedule(history, term, map_builder.catalog(term), calendar, now.date(), hidden_terms)
-    is_open = term not in history.terms or history.terms[term].closed_seq is None
-    limits = BookingLimits.of(history, term, audience.role, now)
-    builder = BlockBuilder(schedule, audience, translate, now, is_open, limits)
-    is_implied = term == map_builder.terms_for_date(day)[0] == map_builder.terms_for_date(now.date())[0]
-    extent = _fit_to_opening_hours(grid_extent_for(map_builder.grid_extent(term)), limits)
+            day = _next_weekday(day, weekday, calendar)
+    builder = terms.builder_on(day, term)
+    is_term_needed = term == chosen_term and not term == terms.implied_by(day) == terms.default_term
+    extent = _fit_to_opening_hours(grid_extent_for(map_builder.grid_extent(term)), builder.limits)
     has_map = not audience.is_public and map_builder.has_only_all_week_requests(term)
-    return ScheduleContext(day, builder, extent, "" if is_implied else term, has_map)
+    return ScheduleContext(day, term, terms, builder, extent, term if is_term_needed else "", has_map)
+
+
+def _next_weekday(first: date, weekday: int, calendar: TermCalendar | None) -> date:
+    """Return the first such weekday from `first` on or, in the last days of a term, the one before."""
+    day = first + timedelta((weekday - first.weekday()) % 7)
+    if calendar is not None and first <= calendar.last < day:
+        return day - timedelta(weeks=1)
+    return day
 
 
 def _fit_to_opening_hours(extent: TimetableExtent, limits: BookingLimits) -> TimetableExtent:
@@ -122,14 +154,10 @@ def requested_term(
     day: date | None = None,
     hidden_terms: Collection[str] = (),
 ) -> str:
-    """Return the term in the query string, unless only another one contains `day`; by default, the current term."""
+    """Return the term in the query string, unless only another one contains `day`; by default, the term of `day`."""
     term = request.query_params.get("periodo")
     if not term:
-        candidates = [*map_builder.terms_for_date(day or time_zone.today()), map_builder.default_term]
-        for candidate in (*candidates, *reversed(history.terms)):
-            if candidate not in hidden_terms:
-                return candidate
-        raise HTTPException(404, translations_for(request)("schedule.not_published"))
+        return term_for_page(map_builder, day or time_zone.today(), hidden_terms, translations_for(request))
     if not map_builder.has_term(term) or term in hidden_terms:
         raise HTTPException(404, translations_for(request)("rooms.no_term", term=term))
     calendar = map_builder.calendar(term)

@@ -75,12 +75,14 @@ class ScheduledMeeting(NamedTuple):
         return self.room is not None and 0 < self.room.seats < self.requirements.seats_on(self.day)
 
 
+@added_fields("term")
 class ScheduledClosure(NamedTuple):
-    """The part of a closure that falls on one date."""
+    """The part of a closure that falls on one date. `term` is the term in which the closure is stored."""
 
     start: int
     end: int
     closure: RoomClosure
+    term: str = ""
 
 
 class RoomDay(NamedTuple):
@@ -115,9 +117,8 @@ class DatedSchedule:
         self._history = history
         self._today = today
         self._position_by_room_id = {room: position for position, room in enumerate(catalog.ids)}
-        self._schedules_by_term = {
-            name: _TermSchedule(history, name) for name in history.terms if name not in hidden_terms
-        }
+        self._visible_terms = {name for name in history.terms if name not in hidden_terms}
+        self._schedule_of = cache(partial(_TermSchedule, history))
         self._terms_by_day: dict[date, list[_TermSchedule]] = {}
 
     def booking_of(self, meeting: ScheduledMeeting) -> Booking:
@@ -158,11 +159,11 @@ class DatedSchedule:
 
     def _terms_on(self, day: date) -> list[_TermSchedule]:
         if day not in self._terms_by_day:
-            names = [self.term] if self.term in self._schedules_by_term and self.covers(day) else []
+            names = [self.term] if self.covers(day) else []
             if self.calendar is not None:
                 names += terms_on(self._history, day, self.term, with_closed=day < self._today, with_years=True)
             self._terms_by_day[day] = [
-                self._schedules_by_term[name] for name in dict.fromkeys(names) if name in self._schedules_by_term
+                self._schedule_of(name) for name in dict.fromkeys(names) if name in self._visible_terms
             ]
         return self._terms_by_day[day]
 
@@ -196,7 +197,7 @@ class _TermSchedule:
         for position in positions_in(mask):
             if closure := self._closures.get(self.catalog.ids[position]):
                 for start, end in times_on(closure.when.stored, (), self._calendar, day):
-                    yield ScheduledClosure(start, end, closure)
+                    yield ScheduledClosure(start, end, closure, self.name)
 
     def meetings_in(self, mask: int, day: date) -> Iterator[ScheduledMeeting]:
         joined = [position for position in self._joined_room_positions if self.catalog.bits[position] & mask]

@@ -23,7 +23,7 @@ from projections.rooms.domain.periods import ALWAYS, NEVER, Times, named_weeks
 from projections.rooms.domain.requested_dates import times_by_enrollment
 from projections.rooms.domain.term_calendar import is_weekly
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.room_uses import occupants
+from projections.rooms.queries.room_uses import occupants, uses_in_other_terms
 
 _Key = TypeVar("_Key", bound=Hashable)
 
@@ -76,8 +76,8 @@ class UtilizationQuery:
 
     Only time within `hours` counts. Closed rooms and pending proposals are excluded, and the past meetings of released
     requests are included. Meetings, placements, enrollments and closures limited to some weeks are prorated over the
-    term. A term without dates is assumed to end with the last week that any of them names. Raise KeyError for an
-    unknown term.
+    term. A term without dates is assumed to end with the last week that any of them names. The closures of
+    overlapping terms count, but their bookings do not. Raise KeyError for an unknown term.
     """
 
     def __init__(self, past: RequestHistory, term: str, hours: Hours = WORKING_HOURS) -> None:
@@ -161,7 +161,10 @@ class _Proration:
         term_history = self._term = history.terms[term]
         seq = term_history.last_seq or history.seq
         self._hours = hours
-        self._closures = term_history.closures_at(seq)
+        self._closures = dict(term_history.closures_at(seq))
+        for use in uses_in_other_terms(history, term_history, seq):
+            for position in positions_in(use.rooms) if use.holder is None else ():
+                self._closures[position] = self._closures.get(position, NEVER) | use.times
         if (calendar := term_history.calendar_at(seq)) is not None:
             self._term_days = calendar.term_days
             self._class_days = calendar.class_days

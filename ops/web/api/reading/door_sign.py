@@ -103,7 +103,7 @@ class _DayCache:
         date = query.date or today
         next_days = [today + dt.timedelta(days) for days in range(_AHEAD.days + 1)]
         names_by_day = {
-            day: [query.term] if query.term else api.room_maps.terms_for_date(day) for day in (date, *next_days)
+            day: [query.term] if query.term else _visible_terms_on(api, day, reader) for day in (date, *next_days)
         }
         default = query.term or api.room_maps.default_term
         rooms = await _find_room_in_terms(api, query.room, (*chain.from_iterable(names_by_day.values()), default))
@@ -136,6 +136,11 @@ async def get_day(call: Call, parameters: DayQuery) -> Day:
     if parameters.term is not None:
         call.require_visible_term(parameters.term)
     return await call.api.get_service(_DayCache).day(parameters, call.person.reader)
+
+
+def _visible_terms_on(api: ApiContext, day: dt.date, reader: Reader) -> list[str]:
+    terms = api.room_maps.terms_for_date(day, with_years=True)
+    return [term for term in terms if reader.may_read_term(api.history, term)]
 
 
 async def _find_room_in_terms(

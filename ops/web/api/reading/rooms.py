@@ -16,12 +16,14 @@ from ops.web.api.endpoints import Endpoint, Name
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import invalid_field_error
 from ops.web.api.reading.common_parameters import AsOf, TermState, resolve_filter_names, select_term
+from ops.web.views.booking_limits import terms_being_prepared
 from ops.web.views.time_input import parse_times_input
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.queries.room_search import has_feature, hours_between, room_states
 from projections.rooms.queries.room_status import CLOSED, FREE, RoomState
+from projections.rooms.queries.years import is_year
 
 _CACHED_MAX: Final = 32
 
@@ -77,7 +79,7 @@ class _RoomStateCache:
 
 async def list_rooms(call: Call, parameters: RoomQuery) -> RoomList:
     """List the rooms of a term, or search for free ones."""
-    term = await select_term(call.api, parameters.term or _default_term(call.api, parameters), parameters.as_of)
+    term = await select_term(call.api, parameters.term or _default_term(call, parameters), parameters.as_of)
     call.require_visible_term(term.name, term.seq)
     building = resolve_filter_names(call.api, term, building=parameters.building).building
     rooms = [
@@ -93,14 +95,22 @@ async def list_rooms(call: Call, parameters: RoomQuery) -> RoomList:
             row.state = "taken"
     last_open_seq = call.api.history.terms[term.name].last_seq if term.is_opened else None
     is_closed = last_open_seq is not None and last_open_seq < term.seq
-    return RoomList(term.name, term.seq, rooms, last_open_seq if is_closed else None)
+    # Programs import into the term that this route names, and a list of classes must never go into a year.
+    is_unnamed_year = parameters.term is None and is_year(call.api.history, term.name)
+    name = call.api.room_maps.default_term if is_unnamed_year else term.name
+    return RoomList(name, term.seq, rooms, last_open_seq if is_closed else None)
 
 
-def _default_term(api: ApiContext, parameters: RoomQuery) -> str:
-    """Return the term of the searched date that has the searched building, or else the current term."""
+def _default_term(call: Call, parameters: RoomQuery) -> str:
+    """Return the term or year of the searched date that has the searched building, or else the current term."""
+    api = call.api
+    hidden_terms = terms_being_prepared(api.history) if call.is_visitor else set()
     if parameters.free_for is None:
-        return api.room_maps.term_for_times(parameters.free_at or "", api.room_maps.default_term)
-    for term_name in api.room_maps.terms_for_date(time_zone.today()):
+        return api.room_maps.term_for_times(parameters.free_at or "", api.room_maps.default_term, hidden_terms)
+    # With `free_at`, the term also gives weekly times their dates, so a year must not stand in for it.
+    for term_name in api.room_maps.terms_for_date(time_zone.today(), with_years=parameters.free_at is None):
+        if term_name in hidden_terms:
+            continue
         term = api.history.terms.get(term_name)
         buildings = {normalize_name(room.building) for room in term.catalog.single_rooms} if term else set()
         if parameters.building is None or normalize_name(parameters.building) in buildings:

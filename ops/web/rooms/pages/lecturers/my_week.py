@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Sequence
 from datetime import timedelta
 from functools import partial
+from itertools import groupby
 from typing import Final
 
 from starlette.exceptions import HTTPException
@@ -28,7 +29,7 @@ from ops.web.views.downloads import attachment_response
 from ops.web.views.feed_cache import MEDIA_TYPE
 from ops.web.views.own_bookings import state_key, summarize_request
 from ops.web.views.paging import select_page
-from ops.web.views.personal_week import PersonalWeek
+from ops.web.views.personal_week import PersonalWeek, term_heading
 from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.directory.grants import PERSON
 from projections.rooms.history.booking import Booking
@@ -60,6 +61,8 @@ def build_routes(history: RequestHistory) -> Sequence[PageRoute]:
             raise HTTPException(400, translate("calendar.wrong_years"))
         monday = day - timedelta(day.weekday())
         week = PersonalWeek(history, _require_account(request), monday, translate)
+        page = select_page(week.bookings, params.get("pagina", ""), PAGE_ROWS)
+        by_term = groupby(page.rows, partial(term_heading, translate=translate))
         return render_template(
             request,
             "rooms/my_week.html",
@@ -68,7 +71,8 @@ def build_routes(history: RequestHistory) -> Sequence[PageRoute]:
             dates=date_range_in_words(monday, week.days[-1], translate),
             previous_week=monday - timedelta(weeks=1),
             next_week=monday + timedelta(weeks=1),
-            page=select_page(week.bookings, params.get("pagina", ""), PAGE_ROWS),
+            page=page,
+            terms=[(heading, list(bookings)) for heading, bookings in by_term],
             has_earlier=bool(earlier_requests(history, _require_account(request))),
             may_subscribe=history.directory.format_level >= POSITIONS_LEVEL,
             in_words=partial(date_in_words, translate=translate, weekday=True),

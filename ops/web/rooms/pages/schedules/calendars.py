@@ -68,6 +68,13 @@ class _Selection(NamedTuple):
         return next(iter(self.names.items())) if len(self.names) == 1 else None
 
 
+def refusal_until_log_is_read(follower: LogFollower) -> Response | None:
+    """Return a 503 while the log is only partly read. Subscribers would delete every meeting that is missing."""
+    if follower.freshness().last_live_us is None or not follower.has_caught_up():
+        return PlainTextResponse("The server is starting.", 503, {"Retry-After": "60"})
+    return None
+
+
 def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[PageRoute]:
     """Return the routes of the calendar page, the download and the feeds."""
     history = follower.history
@@ -154,9 +161,8 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         return render_page(request, selection, feed_url=f"{request.url.scheme}://{request.url.netloc}{path}")
 
     async def serve_feed(request: Request) -> Response:
-        if follower.freshness().last_live_us is None or not follower.has_caught_up():
-            # Subscribers would delete every meeting that a partly read log lacks.
-            return PlainTextResponse("The server is starting.", 503, {"Retry-After": "60"})
+        if (refusal := refusal_until_log_is_read(follower)) is not None:
+            return refusal
         sections = get_site_context(request).sessions.grants.find(FEED, hash_secret(request.path_params["code"]))
         if sections is None:
             return PlainTextResponse("This calendar does not exist or was revoked.", 404)

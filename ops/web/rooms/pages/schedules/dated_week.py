@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Mapping, Sequence
 from datetime import date, timedelta
 from functools import partial
 from typing import Final, NamedTuple
@@ -11,12 +12,12 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
-from ops.services.calendars.class_bookings import course_booking_numbers, section_booking_numbers
 from ops.services.timetable import closure_notes
 from ops.text.dates import date_in_words, date_range_in_words
 from ops.web.rooms.pages.schedules.search import render_search_page
 from ops.web.server import render_template, translations_for
-from ops.web.views.links import INSTRUCTOR, PROGRAM, ROOM, SECTION
+from ops.web.views.class_meetings import ClassMeetings
+from ops.web.views.links import INSTRUCTOR, PROGRAM, ROOM, SECTION, url_with_query
 from ops.web.views.room_map import RoomMapBuilder
 from ops.web.views.schedule_blocks import (
     SYMBOLS,
@@ -31,7 +32,6 @@ from projections.rooms.domain.catalog import Room
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_schedule import RoomDay
 from projections.rooms.queries.overview import nearest_day
-from projections.rooms.queries.timetable import instructor_requests
 
 LANES_MAX: Final = 3
 """With more simultaneous meetings than this, each day is drawn as a list."""
@@ -41,6 +41,13 @@ class DayColumn(NamedTuple):
     day: date
     blocks: Sequence[Block]
     note: str
+
+
+class HomeLink(NamedTuple):
+    """The button between those for the previous and the next week."""
+
+    label: str
+    url: str
 
 
 def render_week_page(
@@ -62,14 +69,24 @@ def render_week_page(
         return render_search_page(request, history, map_builder, audience)
     context = schedule_context(request, history, map_builder, audience)
     name = params[kind]
-    schedule = context.schedule
-    week = _week_dates(context)
-    room = next((room for room in schedule.catalog.current_rooms if kind == ROOM and room.id == name), None)
-    if room is not None:
-        days = {day: schedule.room_day(room, day) for day in week}
+    subject = None if kind == ROOM else ClassMeetings(context.terms, kind, name, _week_dates(context, context.day))
+    default_day = context.terms.default_day
+    if subject is not None:
+        default_day = subject.default_day(_week_dates(context, context.today))
+        if not context.builder.links_name_dates and default_day != context.day:
+            context = schedule_context(request, history, map_builder, audience, default_day=default_day)
+    week = _week_dates(context, context.day)
+    term = context.term
+    if subject is None:
+        room = _require_room(context, name)
+        if not context.terms.builder(term).find_room(name):  # the links would lead to a term without the room
+            term = context.builder_on(context.day, name).schedule.term
+        days = {day: _room_day(context, name, day) for day in week}
         nearest_meeting = None
     else:
-        days, nearest_meeting = _days_for_search_subject(history, context, kind, name, week)
+        room = None
+        days = {day: RoomDay(subject.meetings_on(context.schedule, day), ()) for day in week}
+        nearest_meeting = _meeting_outside_week(context, subject, days)
 
     times = [(meeting.start, meeting.end) for room_day in days.values() for meeting in room_day.meetings]
     hours = displayed_hour_range(context.extent.start, context.extent.end, times)
@@ -83,6 +100,7 @@ def render_week_page(
         "rooms/dated_week.html",
         audience=audience,
         context=context,
+        term=term,
         kind=kind,
         name=name,
         room=room,
@@ -96,10 +114,11 @@ def render_week_page(
         position=position_css_classes,
         symbols=SYMBOLS,
         closures=() if audience.is_public else _week_closure_notes(history, context, days),
-        corrections=corrections_for(schedule.term, name) if room else (),
+        corrections=corrections_for(term, name) if room else (),
         previous=context.day - timedelta(weeks=1),
         following=context.day + timedelta(weeks=1),
-        nearest_day=nearest_meeting or nearest_day(schedule.calendar, context.day),
+        nearest_day=nearest_meeting or nearest_day(context.calendar, context.day),
+        home=_home_link(context, {kind: name}, default_day),
         in_words=partial(date_in_words, translate=translate, weekday=True),
     )
 
@@ -109,72 +128,73 @@ def _needs_list_layout(block: Block) -> bool:
     return block.lanes > LANES_MAX or block.room_count > 1
 
 
-def _week_dates(context: ScheduleContext) -> tuple[date, ...]:
-    calendar = context.schedule.calendar
-    first_weekday = 0 if calendar is None else calendar.week_one_start.weekday()
-    first = context.day - timedelta((context.day.weekday() - first_weekday) % 7)
+def _week_dates(context: ScheduleContext, day: date) -> tuple[date, ...]:
+    first_weekday = 0 if context.calendar is None else context.calendar.week_one_start.weekday()
+    first = day - timedelta((day.weekday() - first_weekday) % 7)
     return tuple(first + timedelta(offset) for offset in range(7))
 
 
-def _days_for_search_subject(
-    history: RequestHistory, context: ScheduleContext, kind: str, name: str, week: Sequence[date]
-) -> tuple[dict[date, RoomDay], date | None]:
-    """Return the days of a course, section or instructor and, if they are empty, its nearest meeting. Raises a 404."""
-    requests = () if kind == ROOM else _requests_for_subject(history, kind, name)
-    days = {day: RoomDay(context.schedule.meetings_of_requests(requests, day), ()) for day in week}
-    if any(context.builder.visible_meetings(room_day.meetings) for room_day in days.values()):
-        return days, None
-    if (nearest_meeting := _nearest_meeting_date(history, context, requests)) is None:
+def _home_link(context: ScheduleContext, subject: dict[str, str], default_day: date) -> HomeLink:
+    """Link to the subject alone, an address that follows the calendar, and name the week that it shows now."""
+    translate, path = context.builder.translate, context.builder.audience.week_path
+    # Without the chosen term, the page would leave it for one that overlaps it or has no dates.
+    default_calendar = context.terms.builder(context.terms.default_term).schedule.calendar
+    if context.term_parameter and (context.term_covers_today or default_calendar is None):
+        return HomeLink(translate("schedule.this_week"), context.url(path, context.today, **subject))
+    url = url_with_query(path, subject)
+    if default_day in _week_dates(context, context.today):
+        return HomeLink(translate("schedule.this_week"), url)
+    return HomeLink(translate("schedule.upcoming" if default_day > context.today else "schedule.latest"), url)
+
+
+def _require_room(context: ScheduleContext, name: str) -> Room:
+    room = context.builder_on(context.day, name).find_room(name)
+    if room is None:
         raise HTTPException(404, context.builder.translate("week.none_such", name=name))
-    return days, nearest_meeting
+    return room
+
+
+def _room_day(context: ScheduleContext, name: str, day: date) -> RoomDay:
+    builder = context.builder_on(day, name)
+    room = builder.find_room(name)
+    return RoomDay((), ()) if room is None else builder.schedule.room_day(room, day)
+
+
+def _meeting_outside_week(
+    context: ScheduleContext, subject: ClassMeetings, days: Mapping[date, RoomDay]
+) -> date | None:
+    """Return the date of the nearest meeting if the week has none. Raises a 404 if the subject never meets."""
+    if any(context.builder.visible_meetings(room_day.meetings) for room_day in days.values()):
+        return None
+    if (nearest_meeting := subject.nearest_day(context.day)) is None:
+        raise HTTPException(404, context.builder.translate("week.none_such", name=subject.name))
+    return nearest_meeting
 
 
 def _week_closure_notes(history: RequestHistory, context: ScheduleContext, days: dict[date, RoomDay]) -> Sequence[str]:
-    closed_rooms = {part.closure.room for room_day in days.values() for part in room_day.closures}
-    if not closed_rooms or context.schedule.term not in history.terms:
-        return ()
-    return closure_notes(history, context.schedule.term, closed_rooms, context.builder.translate, min(days))
-
-
-def _requests_for_subject(history: RequestHistory, kind: str, name: str) -> set[int]:
-    """Return the requests of a course, section or instructor in every term, because a week can belong to several."""
-    requests: set[int] = set()
-    for term in history.terms:
-        if kind == PROGRAM:
-            requests |= course_booking_numbers(history, term, name)
-        elif kind == SECTION:
-            requests |= section_booking_numbers(history, term, name)
-        else:
-            requests.update(instructor_requests(history, term).get(name, ()))
-    return requests
-
-
-def _nearest_meeting_date(history: RequestHistory, context: ScheduleContext, requests: Collection[int]) -> date | None:
-    """Return the date of the requests' next meeting or else of their last one, or None if they never meet."""
-    terms = {history.booking_by_number(request).term for request in requests}
-    days: set[date] = set()
-    for term in terms:
-        if calendar := term.calendar_at(history.seq):
-            days.update(
-                calendar.first + timedelta(offset) for offset in range((calendar.last - calendar.first).days + 1)
-            )
-    for day in sorted(days, key=lambda day: (day < context.day, abs(day - context.day))):
-        if context.builder.visible_meetings(context.schedule.meetings_of_requests(requests, day)):
-            return day
-    return None
+    rooms_by_term = defaultdict[str, set[str]](set)
+    for room_day in days.values():
+        for part in room_day.closures:
+            rooms_by_term[part.term].add(part.closure.room)
+    notes = []
+    for term, rooms in rooms_by_term.items():
+        notes += closure_notes(history, term, rooms, context.builder.translate, min(days))
+    return notes
 
 
 def _build_day_column(
     context: ScheduleContext, room: Room | None, day: date, room_day: RoomDay, hours: range
 ) -> DayColumn:
-    builder, calendar = context.builder, context.schedule.calendar
-    blocks = (
-        builder.build_room_day_blocks(room, day, room_day, hours)
-        if room
-        else builder.build_course_day_blocks(room_day.meetings)
-    )
+    builder = context.builder_on(day, room.id if room else "")
+    calendar = builder.schedule.calendar
+    if room is None:
+        blocks = builder.build_course_day_blocks(room_day.meetings)
+    elif builder.find_room(room.id):
+        blocks = builder.build_room_day_blocks(room, day, room_day, hours)
+    else:
+        blocks = []
     note = ""
-    if not context.schedule.covers(day):
+    if not builder.schedule.covers(day):
         note = builder.translate("schedule.not_in_term")
     elif calendar is not None and (pause := calendar.break_on(day)):
         note = pause.name

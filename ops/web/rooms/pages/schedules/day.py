@@ -23,7 +23,7 @@ from ops.web.rooms.pages.administration.first_steps import first_steps
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
 from ops.web.views.day_filter import NOW, PARAMETERS, DayFilter, day_filter
-from ops.web.views.links import format_time_input, url_with_query
+from ops.web.views.links import booking_url, format_time_input, url_with_query
 from ops.web.views.paging import parse_page_number
 from ops.web.views.room_map import RoomMapBuilder
 from ops.web.views.schedule_blocks import (
@@ -39,10 +39,12 @@ from ops.web.views.schedule_blocks import (
 from ops.web.views.schedule_context import ScheduleContext, schedule_context
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.name_matching import name_sort_key
+from projections.rooms.domain.term_rules import OPERATOR_ROLE
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_schedule import RoomDay
 from projections.rooms.queries.overview import nearest_day
 from projections.rooms.queries.timetable import DAY_MINUTES
+from projections.rooms.queries.years import is_year
 
 PAGE_ROOMS: Final = 120
 PHONE_ROOMS_MAX: Final = 20
@@ -132,7 +134,8 @@ def render_day_page(
         found=_search_result_in_words(context, search, len(rooms)),
         buildings=[(name, list(group)) for name, group in groupby(rows, key=lambda row: row.room.building)],
         room_counts=room_counts if lists_buildings else {},
-        free_now_url=_free_now_url(context, search) if schedule.covers(context.today) else "",
+        free_now_url=_free_now_url(context, search) if context.is_bookable_date(context.today) else "",
+        book_url=_url_to_book_outside_terms(context, search),
         unplaced=[builder.build_meeting_block(meeting) for meeting in unplaced],
         hours=hours,
         now=current_time_css_classes(builder.now, day, hours),
@@ -144,14 +147,14 @@ def render_day_page(
         page_count=len(pages),
         link=partial(_day_grid_url, request, context),
         nearby_days=[day + timedelta(offset) for offset in range(-NEARBY_DAYS, NEARBY_DAYS + 1)],
-        nearest_day=nearest_day(schedule.calendar, day),
+        nearest_day=nearest_day(context.calendar, day),
         in_words=partial(date_in_words, translate=translate, weekday=True),
         all_buildings=sorted({room.building for room in offered}, key=name_sort_key),
         all_features=sorted(
             {label for room in offered for label in room.labels} | {*search.features}, key=name_sort_key
         ),
-        terms=map_builder.terms(schedule.term),
-        steps=() if audience.is_public else first_steps(current_user(request), history, map_builder, schedule.term),
+        terms=[term for term in map_builder.terms(context.term) if not is_year(history, term)],
+        steps=() if audience.is_public else first_steps(current_user(request), history, map_builder, context.term),
     )
 
 
@@ -186,8 +189,21 @@ def _free_until_in_words(context: ScheduleContext, room_day: RoomDay, minute: in
 
 
 def _free_now_url(context: ScheduleContext, search: DayFilter) -> str:
-    fields = {"periodo": context.term_parameter, "edificio": search.building, "desde": NOW}
-    return url_with_query(context.builder.audience.day_path, fields)
+    # With a term, but no date, the page would show the term's nearest day.
+    term = context.term_parameter if context.term_covers_today else ""
+    return url_with_query(
+        context.builder.audience.day_path, {"periodo": term, "edificio": search.building, "desde": NOW}
+    )
+
+
+def _url_to_book_outside_terms(context: ScheduleContext, search: DayFilter) -> str:
+    """Link an operator to the booking form on a date that has no grid yet. The form offers to open its year."""
+    if context.builder.audience.role != OPERATOR_ROLE or context.day < context.today:
+        return ""
+    if context.schedule.covers(context.day):
+        return ""
+    start, end = search.free_interval or (None, None)
+    return booking_url(day=context.day, start=start, end=end, people=search.seats, features=", ".join(search.features))
 
 
 def _matching_rooms(context: ScheduleContext, search: DayFilter) -> list[Room]:
@@ -253,10 +269,11 @@ def _search_result_in_words(context: ScheduleContext, search: DayFilter, count: 
     )
 
 
-def _day_grid_url(request: Request, context: ScheduleContext, day: date, **changes: str) -> str:
-    """Return the URL of the grid for a date, with the same filters except for `changes`."""
+def _day_grid_url(request: Request, context: ScheduleContext, day: date | None = None, **changes: str) -> str:
+    """Return the URL of the grid for its own date or another, with the same filters except for `changes`."""
     kept = set(PARAMETERS) - changes.keys()
     filters = [(name, value) for name, value in request.query_params.multi_items() if name in kept and value]
     filters += changes.items()
     url = context.url(context.builder.audience.day_path, day)
-    return f"{url}&{urlencode(filters, safe=':')}" if filters else url
+    separator = "&" if "?" in url else "?"
+    return f"{url}{separator}{urlencode(filters, safe=':')}" if filters else url

@@ -18,6 +18,7 @@ from starlette.responses import FileResponse, Response
 from ops.config import time_zone
 from ops.web import server
 from ops.web.live.log_follower import LogFollower
+from ops.web.rooms.pages.schedules.calendars import refusal_until_log_is_read
 from ops.web.rooms.pages.schedules.dated_week import render_week_page
 from ops.web.rooms.pages.schedules.day import render_day_page
 from ops.web.rooms.pages.schedules.public_calendar import render_calendar_file
@@ -50,8 +51,10 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
     """Return the routes of the public timetable."""
     cache = ThrottledPageCache()
 
-    def build_cached_route(path: str, view: ScheduleView) -> PageRoute:
+    def build_cached_route(path: str, view: ScheduleView, *, is_feed: bool = False) -> PageRoute:
         async def serve_cached_view(request: Request) -> Response:
+            if is_feed and (refusal := refusal_until_log_is_read(follower)) is not None:
+                return refusal
             status = follower.freshness()
             version = status.seq, status.is_live, follower.positions.failure, time_zone.now().strftime("%F %R")
             key = path, request.scope["query_string"], preferred_language(request)
@@ -72,7 +75,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         build_cached_route(VISITORS.day_path, render_day_page),
         build_cached_route(f"{VISITORS.day_path}/", render_day_page),
         build_cached_route(VISITORS.week_path, render_week_page),
-        build_cached_route(f"{VISITORS.week_path}.ics", render_calendar_file),
+        build_cached_route(f"{VISITORS.week_path}.ics", render_calendar_file, is_feed=True),
         build_cached_route(f"{PATH}/buscar", render_search_page),
         PageRoute(f"{PATH}/idioma", set_language_cookie, Access.PUBLIC, methods=["POST"]),
         PageRoute(PATH + "/{rest:path}", serve_static_or_404, Access.PUBLIC),

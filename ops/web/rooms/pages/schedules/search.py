@@ -77,7 +77,7 @@ def _rooms(context: ScheduleContext) -> list[Subject]:
 
 
 def _all_subjects(history: RequestHistory, context: ScheduleContext) -> list[Subject]:
-    term, is_public = context.schedule.term, context.builder.audience.is_public
+    term, is_public = context.term, context.builder.audience.is_public
     buildings = sorted({room.building for room in context.schedule.catalog.current_rooms}, key=name_sort_key)
     courses = course_titles(history, term, with_held=not is_public)
     sections = sorted(requests_by_section_name(history, term).keys() - courses.keys(), key=name_sort_key)

@@ -22,7 +22,9 @@ from ops.web.views.room_map import MOBILE, RoomMap, RoomMapBuilder, room_map_for
 from ops.web.views.time_input import TimeInput, parse_hours_input
 from projections.rooms.domain.catalog import CLASSROOM, LAB
 from projections.rooms.domain.meeting_times import DAYS
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.room_status import SHARED
+from projections.rooms.queries.room_uses import overlapping_terms
 from projections.rooms.queries.utilization import RoomUsage, UtilizationQuery
 
 PATH: Final = "/reparto"
@@ -68,6 +70,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
             use_heads=_utilization_headings(translate, BY[group_by], _PAGE_FIGURES),
             by_hour=utilization.by_hour() if utilization else {},
             day_codes=DAYS,
+            has_overlap=room_map.has_begun and _shares_rooms(follower.history, room_map.term),
         )
 
     @run_download_in_worker
@@ -99,6 +102,11 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         PageRoute(PATH, show_utilization_page, Access.STAFF),
         *(PageRoute(f"{PATH}.{kind}", download_utilization, Access.STAFF) for kind in EXPORTS),
     ]
+
+
+def _shares_rooms(history: RequestHistory, name: str) -> bool:
+    term = history.terms[name]
+    return bool(overlapping_terms(history, term, term.last_seq or history.seq))
 
 
 def _parse_opening_hours(request: Request) -> TimeInput:

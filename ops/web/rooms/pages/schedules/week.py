@@ -28,7 +28,9 @@ from ops.services.timetable import (
     timetable_row,
     unplaced_meeting_notes,
 )
+from ops.text.dates import booked_times_in_words
 from ops.text.meeting_times import duration_in_words
+from ops.text.placements import append_date_limits
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
 from ops.text.translations import format_local_date as day_of
@@ -53,11 +55,13 @@ from ops.web.views.week_grid import (
     meetings_in_blocks,
     weekly_request_url,
 )
+from projections.rooms.domain.catalog import positions_in
 from projections.rooms.domain.limits import EXAM_WEEKS_MAX
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.request_schedules import BookedTimes
 from projections.rooms.queries.room_status import CLOSED
+from projections.rooms.queries.room_uses import RoomUse, uses_in_other_terms
 from projections.rooms.queries.timetable import (
     Meeting,
     TimetableExtent,
@@ -150,7 +154,9 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
             "address": _timetable_query_string(room_map, map_builder, kind, name),
             "also": partial(further_names, history),
             "title_of": lambda meeting: requirements_of(history, meeting).title,
-            "notes": partial(_timetable_notes, history, room_map, translate),
+            "notes": partial(
+                _timetable_notes, history, room_map, _uses_in_published_terms(history, room_map), translate
+            ),
             "footnotes_of": partial(_date_footnotes, bookings, translate),
         }
         by_room = defaultdict[str, list[Meeting]](list)
@@ -218,19 +224,49 @@ def _date_footnotes(
     return list(footnotes), numbers
 
 
+def _uses_in_published_terms(history: RequestHistory, room_map: RoomMap) -> list[RoomUse]:
+    """Return the closures and confirmed bookings that overlapping terms have in the rest of this one."""
+    if not room_map.has_begun or room_map.is_over or room_map.calendar is None:
+        return []
+    remaining_days = room_map.calendar.days(room_map.today)
+    uses = []
+    for use in uses_in_other_terms(history, history.terms[room_map.term], history.seq):
+        is_pending = use.holder is not None and use.holder.waits
+        if history.is_published(use.term) and not is_pending and (times := use.times & remaining_days):
+            uses.append(use._replace(times=times))
+    return uses
+
+
 def _timetable_notes(
-    history: RequestHistory, room_map: RoomMap, translate: Translations, kind: str, name: str
+    history: RequestHistory,
+    room_map: RoomMap,
+    other_uses: Sequence[RoomUse],
+    translate: Translations,
+    kind: str,
+    name: str,
 ) -> Sequence[str]:
-    """Return the breaks, and the limited closures of a room or building or a program's meetings without a room."""
+    """Return the breaks, and a room's limited closures and `other_uses`, or a program's meetings without a room."""
     breaks = term_break_notes(room_map.calendar, translate)
     if kind == PROGRAM:
         return breaks + unplaced_meeting_notes(history, room_map.term, name, translate, room_map.today)
     rooms = {cell.room.id for cell in room_map.cells if name == (cell.room.id if kind == ROOM else cell.room.building)}
-    return breaks + closure_notes(history, room_map.term, rooms, translate, room_map.today)
+    notes = breaks + closure_notes(history, room_map.term, rooms, translate, room_map.today)
+    for use in other_uses:
+        catalog = history.terms[room_map.term].catalog
+        if any(catalog.ids[position] in rooms for position in positions_in(use.rooms)):
+            notes.append(_other_use_in_words(history, use, room_map, translate))
+    return notes
+
+
+def _other_use_in_words(history: RequestHistory, use: RoomUse, room_map: RoomMap, translate: Translations) -> str:
+    dated_times = use.dated_times(room_map.calendar)
+    if use.holder is None:
+        return append_date_limits(translate("placements.closed"), dated_times, translate)
+    return f"{history.booking(use.holder.row).name}: {booked_times_in_words(dated_times, translate)}"
 
 
 def _timetable_query_string(room_map: RoomMap, map_builder: RoomMapBuilder, kind: str, name: str) -> str:
-    is_implied = room_map.term == map_builder.default_term == map_builder.terms_for_date(time_zone.today())[0]
+    is_implied = room_map.term == map_builder.preselected_term == map_builder.terms_for_page(time_zone.today())[0]
     return urlencode(({} if is_implied else {"periodo": room_map.term}) | {kind: name})
 
 
