@@ -144,7 +144,7 @@ def _home_link(context: ScheduleContext, subject: dict[str, str], default_day: d
     url = url_with_query(path, subject)
     if default_day in _week_dates(context, context.today):
         return HomeLink(translate("schedule.this_week"), url)
-    return HomeLink(translate("schedule.upcoming" if default_day > context.today else "schedule.latest"), url)
+    return HomeLink(translate("schedule.upcoming" if default_day > context.today else "schedule.end_of_term"), url)
 
 
 def _require_room(context: ScheduleContext, name: str) -> Room:
