@@ -88,6 +88,12 @@ class Browser:
         self._send("GET", path, None, {}, 200)
         return time.monotonic() - started_s
 
+    def follow(self, path: str) -> None:
+        """Fetch a page into `text`, after one redirect if there is one."""
+        response = self._send("GET", path, None, {}, 200, 303)
+        if response.status == 303:
+            self.get(response.headers["Location"])
+
     def post(self, path: str, body: str = "", content_type: str = "application/x-www-form-urlencoded") -> str:
         """Submit a form, and return the path to which it redirects."""
         return self._send("POST", path, body.encode(), {"Content-Type": content_type}, 303).headers["Location"]
@@ -96,7 +102,7 @@ class Browser:
         self._connection.close()
 
     def _send(
-        self, method: str, path: str, body: bytes | None, extra_headers: Mapping[str, str], status: int
+        self, method: str, path: str, body: bytes | None, extra_headers: Mapping[str, str], *statuses: int
     ) -> HTTPResponse:
         try:
             self._connection.request(method, path, body, {**self._headers, **extra_headers})
@@ -106,7 +112,7 @@ class Browser:
             self._connection.request(method, path, body, {**self._headers, **extra_headers})
             response = self._connection.getresponse()
         self.text = response.read().decode(errors="replace")
-        if response.status != status:
+        if response.status not in statuses:
             raise click.ClickException(f"{method} {path} returned status {response.status}")
         return response
 

@@ -12,6 +12,7 @@ from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import FormatLevelRaised
 from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.domain.meeting_times import parse_meeting_times
+from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.events import OPERATOR_ACTOR
 from tests.bench.fill import write_logs
@@ -95,6 +96,29 @@ def fill_term(config: ClusterConfig, sections: int, dates: tuple[str, str] | Non
         )
 
     return write_logs(config, sections, request, prepare)
+
+
+def imported_request(config: ClusterConfig, number: int, index: int, term: str) -> Reserve:
+    """Return request `number`, for section `index` of a term. It has details and an origin, as if it was imported."""
+    section = generated_section(config, index)
+    course = index // SECTIONS_PER_COURSE
+    meetings = [f"{day} {section.time}" for day in section.days]
+    details = ("instructor", f"Instructor Number {index // 3}"), ("title", f"Principles of Subject {course}")
+    requirements = Requirements(
+        section.enrollment, hours=parse_meeting_times(meetings), group=section.group, details=details
+    )
+    requirements = requirements._replace(origin=Origin.of(requirements).to_stored())
+    return Reserve(
+        f"{number:08x}-0000-4000-8000-{section.faculty.id:012x}",
+        section.faculty.id,
+        section.faculty.name,
+        1_000 + course // len(config.faculties),
+        section.course,
+        term,
+        1,
+        0,
+        fit=requirements,
+    )
 
 
 def lecturer_account(number: int) -> str:

@@ -29,13 +29,10 @@ from ops.config.directory import config_path, load_next_start_config
 from ops.lab.consistency_check import poll_until
 from ops.lab.scratch_directory import find_free_base_port
 from projections.rooms.commands import Amendment, CloseTerm, Command, CorrectPlacements, Reserve, SetTermDates
-from projections.rooms.domain.meeting_times import parse_meeting_times
-from projections.rooms.domain.origin import Origin
-from projections.rooms.domain.requirements import Requirements
 from projections.rooms.events import OPERATOR_ACTOR
 from tests.bench.busy_pages import events_read
 from tests.bench.fill import write_logs
-from tests.bench.large_term import SECTIONS_PER_COURSE, generated_section, rooms_csv
+from tests.bench.large_term import generated_section, imported_request, rooms_csv
 from tests.bench.open_pages import own_mb
 
 AMENDED_EVERY: Final = 10
@@ -109,24 +106,7 @@ class _University:
 
     def request(self, number: int) -> Reserve:
         term, index = divmod(number, self._sections)
-        section, course = generated_section(self._config, index), index // SECTIONS_PER_COURSE
-        meetings = [f"{day} {section.time}" for day in section.days]
-        details = ("instructor", f"Instructor Number {index // 3}"), ("title", f"Principles of Subject {course}")
-        requirements = Requirements(
-            section.enrollment, hours=parse_meeting_times(meetings), group=section.group, details=details
-        )
-        requirements = requirements._replace(origin=Origin.of(requirements).to_stored())
-        return Reserve(
-            f"{number:08x}-0000-4000-8000-{section.faculty.id:012x}",
-            section.faculty.id,
-            section.faculty.name,
-            1_000 + course // len(self._config.faculties),
-            section.course,
-            _term_name(term),
-            1,
-            0,
-            fit=requirements,
-        )
+        return imported_request(self._config, number, index, _term_name(term))
 
     def other_commands(self, numbers: Sequence[int]) -> Iterator[Command]:
         for number in numbers:
