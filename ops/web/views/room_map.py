@@ -53,6 +53,9 @@ THEN = "then"
 """A display-only state for a room that is occupied at the searched times, but not all week."""
 
 _CACHED_MAX: Final = 8
+_CACHED_TERMS_MAX: Final = 64
+"""The list of terms reads the map and the extent of each, and grows by three a year."""
+
 _LOOK: Final = tuple(map(RoomState._fields.index, ("state", "request", "mobile")))
 
 
@@ -131,8 +134,8 @@ class RoomMapBuilder:
         self._calendars = configured_calendars(config)
         self._displayed_terms: set[str] = set()
         # The last argument of each is the newest event, after which the result may differ.
-        self._cached_room_map = lru_cache(_CACHED_MAX)(self._build_room_map)
-        self._cached_grid_extent = lru_cache(_CACHED_MAX)(
+        self._cached_room_map = lru_cache(_CACHED_TERMS_MAX)(self._build_room_map)
+        self._cached_grid_extent = lru_cache(_CACHED_TERMS_MAX)(
             lambda term, _newest: timetable_extent(follower.history, term)
         )
         self._cached_availability = lru_cache(_CACHED_MAX)(
@@ -233,8 +236,15 @@ class RoomMapBuilder:
             raise KeyError(term)
         self._displayed_terms.add(term)
         return self._cached_room_map(
-            term, seq, hours, self._first_day_to_show(term) if seq is None else None, self._follower.history.seq
+            term, seq, hours, self._first_day_to_show(term) if seq is None else None, self._newest_seq(term)
         )
+
+    def _newest_seq(self, term: str) -> int:
+        """Return the newest event that can have changed a term. None does after its closing."""
+        term_history = self._follower.history.terms.get(term)
+        if term_history is not None and term_history.closed_seq is not None:
+            return term_history.closed_seq
+        return self._follower.history.seq
 
     def _first_day_to_show(self, term: str) -> date | None:
         """Return the day from which a term is shown, or None unless it is open and running."""
@@ -244,7 +254,7 @@ class RoomMapBuilder:
 
     def grid_extent(self, term: str) -> TimetableExtent | None:
         """Return the extent of a grid that fits all of a term's meetings (see `timetable_extent`)."""
-        return self._cached_grid_extent(term, self._follower.history.seq)
+        return self._cached_grid_extent(term, self._newest_seq(term))
 
     def has_only_all_week_requests(self, term: str) -> bool:
         """Return whether a term has requests for the whole week, and no meeting times that a calendar could show."""
