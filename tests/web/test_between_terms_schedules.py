@@ -29,6 +29,7 @@ IN_THE_YEAR = """Course,Section,Title,Students,Date,Start,End,Room,accounts
 Talk,,,30,2027-01-06,10:00,12:00,Oak,ana@example.edu
 Choir,,,30,2026-11-04,18:00,19:00,Oak,
 Botany,,Resit,30,2027-01-08,09:00,11:00,Elm,
+Chemistry,A,Make-up,30,2027-06-03,09:00,10:00,Elm,
 Recital,,,10,2027-02-03,09:00,10:00,Loft,
 """
 
@@ -228,6 +229,7 @@ def test_saved_addresses_of_a_class_follow_the_calendar(site):
         (JANUARY, "Algebra A", "2027-01-22", "Upcoming", "Elm"),
         (FEBRUARY, "Algebra A", "2027-02-03", "This week", "Elm"),
         (NOVEMBER, "Chemistry A", "2027-01-21", "Upcoming", "Oak"),
+        ("2027-06-01 07:00", "Chemistry A", "2027-06-03", "This week", "Make-up"),
         (JANUARY, "Botany A", "2027-01-08", "This week", "Resit"),
         ("2027-09-01 07:00", "Algebra A", "2026-11-27", "End of term", "Oak"),
     ],

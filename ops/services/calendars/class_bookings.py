@@ -32,18 +32,18 @@ def section_booking_numbers(history: RequestHistory, terms: Collection[str], sec
 
 
 def course_booking_numbers(history: RequestHistory, terms: Collection[str], course: str) -> set[int]:
-    """Like `section_booking_numbers`, for all sections of a course."""
+    """Return the bookings of all sections of a course in `terms`, and their make-up classes."""
     numbers = set[int]()
-    for term, _ in _terms_with_classes(history, terms):
+    for term in terms:
         numbers |= program_requests(history, term, course)
     classes = filter(_is_in_timetable, map(history.booking_by_number, numbers))
     return numbers | make_up_numbers(history, classes)
 
 
 def _terms_with_classes(history: RequestHistory, terms: Collection[str]) -> Iterator[tuple[str, list[str]]]:
-    """Yield each term whose classes can have bookings in `terms`, with those of `terms` that can hold them.
+    """Yield each term whose classes can have exams in `terms`, with those of `terms` that can hold them.
 
-    An exam or make-up class between terms is in a year, and its class in a published term that overlaps the year.
+    A course's exam between terms is in a year, and its class in a published term that overlaps the year.
     """
     years = [term for term in terms if is_year(history, term)]
     for term in history.terms:
@@ -115,10 +115,7 @@ def make_up_numbers(history: RequestHistory, classes: Iterable[Booking]) -> set[
 
 def _is_make_up_for(request: Booking, booking: Booking) -> bool:
     """Return whether an approved request has the name of a class that its owner teaches."""
-    history, term = request.history, request.term.name
-    if not request.confirmed_seq:
-        return False
-    if request.term is not booking.term and not (is_year(history, term) and _overlap(history, term, booking.term.name)):
+    if not request.confirmed_seq or request.term is not booking.term:
         return False
     # A make-up class still takes place if the class has since got another name or lecturer.
     for version in (booking, booking.at(request.number)):

@@ -72,10 +72,8 @@ def find_classes(history: RequestHistory, context: ScheduleContext, text: str) -
         # A make-up class has only the name of its class, so a search for the title would miss it.
         numbers = make_up_numbers(history, visible) - {booking.number for booking in visible}
         make_ups = [history.booking_by_number(number) for number in sorted(numbers)]
-        make_ups = [booking for booking in make_ups if booking.term.name not in context.terms.hidden]
         bookings += visible + _visible_bookings(history, term, make_ups, audience)
-    # A make-up class in a year is found both with its class and by its own name.
-    bookings = sorted({booking.number: booking for booking in bookings}.values(), key=relevance)
+    bookings.sort(key=relevance)
     classes = []
     for booking in bookings[:CLASSES_MAX]:
         found = _describe_class(context, booking)._replace(has_phrase=has_phrase(booking))
@@ -149,7 +147,7 @@ def _describe_class(context: ScheduleContext, booking: Booking) -> FoundClass:
         place = abbreviate_room_ids(list(dict.fromkeys(rooms))) or translate("search.no_room")
         lines = [MeetingLine(meetings_in_words(times, translate) or translate("week.all_day"), place, not rooms)]
     title = "" if booking.requirements.title == booking.name else booking.requirements.title
-    if booking.term.name != context.term and not is_year(booking.history, booking.term.name):
+    if booking.term.name != context.term and not is_year(context.terms.history, booking.term.name):
         title = " · ".join(filter(None, (title, booking.term.name)))
     return FoundClass(booking.full_name, title, _class_url(context, booking), lines, day)
 

@@ -42,7 +42,7 @@ class PersonalWeek:
         self._translate = translate
         self.days = [monday + timedelta(offset) for offset in range(7)]
         meetings = _meetings_by_booking(history, account, min(monday, today()))
-        bookings = sorted(meetings, key=lambda booking: (_term_sort_key(booking), _date_sort_key(booking)))
+        bookings = sorted(meetings, key=lambda booking: (_term_sort_key(history, booking), _date_sort_key(booking)))
         self._meetings = {booking: meetings[booking] for booking in bookings}
         # A booking that was replaced or undone keeps its past meetings, but must not be listed as a cancelled class.
         replaced = {former.row for booking in bookings for former in booking.replaced_bookings if former.release}
@@ -141,16 +141,16 @@ def _meetings_by_booking(history: RequestHistory, account: str, since: date) -> 
     return meetings
 
 
-def term_heading(booking: Booking, translate: Translations) -> str:
+def term_heading(history: RequestHistory, booking: Booking, translate: Translations) -> str:
     """Return the heading under which a booking is listed. A year's name would mean nothing to a lecturer."""
     term = booking.term.name
-    return translate("my_week.outside_terms") if is_year(booking.history, term) else term
+    return translate("my_week.outside_terms") if is_year(history, term) else term
 
 
-def _term_sort_key(booking: Booking) -> tuple[bool, date, str]:
+def _term_sort_key(history: RequestHistory, booking: Booking) -> tuple[bool, date, str]:
     """Sort terms by their first day, and years last."""
     term = booking.term.name
-    return is_year(booking.history, term), booking.calendar.first if booking.calendar else date.min, term
+    return is_year(history, term), booking.calendar.first if booking.calendar else date.min, term
 
 
 def _date_sort_key(booking: PersonalBooking) -> tuple[date, int]:

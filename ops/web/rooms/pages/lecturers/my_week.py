@@ -62,7 +62,7 @@ def build_routes(history: RequestHistory) -> Sequence[PageRoute]:
         monday = day - timedelta(day.weekday())
         week = PersonalWeek(history, _require_account(request), monday, translate)
         page = select_page(week.bookings, params.get("pagina", ""), PAGE_ROWS)
-        by_term = groupby(page.rows, partial(term_heading, translate=translate))
+        by_term = groupby(page.rows, partial(term_heading, history, translate=translate))
         return render_template(
             request,
             "rooms/my_week.html",
