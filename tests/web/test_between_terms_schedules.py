@@ -312,3 +312,8 @@ def test_calendar_of_a_class_is_unavailable_without_a_log(site, tmp_path):
     with web_server(site.cluster.directory, replace(config, servers=servers), interface):
         response = Client(interface.url).get("/horario/semana.ics?grupo=Algebra+A")
     assert (response.status, response.headers["Retry-After"]) == (503, "60")
+
+
+@pytest.mark.parametrize(("day", "name"), [("2026-11-04", "Choir"), ("2027-01-06", "Talk")])
+def test_command_lists_the_bookings_of_the_year_on_a_date(site, day, name):
+    assert name in site.run("room", "week", "Oak", "--on", day)

@@ -232,7 +232,7 @@ def _other_term_notes(history: RequestHistory, term: str, room_mask: int, today:
 def _terms_of_day(history: RequestHistory, cluster: ClusterOptions, term: str | None, day: date) -> list[str]:
     """Return `term`, or all terms that contain a date. Raise OperationError if that leaves none."""
     config = find_config_for_log(cluster, history)
-    terms = terms_on(history, day, None if config is None else config.current_term, with_closed=True)
+    terms = terms_on(history, day, None if config is None else config.current_term, with_closed=True, with_years=True)
     if term is None:
         if not terms:
             raise OperationError(f"no term contains {day}; `aulario term list` shows their dates", USAGE)
