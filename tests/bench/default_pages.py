@@ -71,7 +71,7 @@ class _Server(NamedTuple):
 @click.command(help=__doc__)
 @against_option
 @click.option("--sections", default=1_400, type=click.IntRange(150, 30_000), show_default=True, help="Per term.")
-@click.option("--rounds", default=6, type=click.IntRange(1), show_default=True)
+@click.option("--rounds", default=10, type=click.IntRange(1), show_default=True)
 @click.option("--dir", "kept", type=click.Path(path_type=Path), help="Keep the clusters here, and reuse them.")
 def default_pages(against: Path | None, sections: int, rounds: int, kept: Path | None) -> None:
     os.environ |= {"AULARIO_NOW": f"{TODAY} 09:00", "AULARIO_TERM": CURRENT_TERM}
