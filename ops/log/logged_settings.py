@@ -9,6 +9,10 @@ from projections.rooms.history.store import RequestHistory
 def logged_settings_from_history(history: RequestHistory) -> LoggedSettings:
     directory = history.directory
     terms_with_rules = tuple(term for term in history.terms if history.rules(term) is not None)
+    last_days = {}
+    for name, term in history.terms.items():
+        if term.closed_seq is None and (calendar := term.calendar_at(history.seq)):
+            last_days[name] = str(calendar.last)
     return LoggedSettings(
         is_active=directory.is_active,
         term=directory.current_term,
@@ -16,4 +20,5 @@ def logged_settings_from_history(history: RequestHistory) -> LoggedSettings:
         format_level=directory.format_level,
         terms_with_rules=terms_with_rules,
         time_zone=directory.time_zone,
+        last_days=last_days,
     )

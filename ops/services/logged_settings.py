@@ -27,7 +27,13 @@ def fetch_logged_settings(config: ClusterConfig) -> LoggedSettings | None:
         level = status.get("format_level", int(is_active))  # release 0.3.0 reports only the activation
         terms_with_rules = tuple(status.get("terms_with_rules", ()))
         settings = LoggedSettings(
-            is_active, status.get("current_term"), faculties, level, terms_with_rules, status.get("time_zone")
+            is_active=is_active,
+            term=status.get("current_term"),
+            faculties=faculties,
+            format_level=level,
+            terms_with_rules=terms_with_rules,
+            time_zone=status.get("time_zone"),
+            last_days=status.get("last_days", {}),
         )
         if status.get("active"):
             break

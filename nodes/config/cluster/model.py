@@ -230,6 +230,7 @@ class LoggedSettings(NamedTuple):
     """The settings that the replicated log records, which take precedence over the file.
 
     `is_active` is true from the first `format_level` on. `faculties` has the added faculties' names by id.
+    `last_days` has the last day of each open term with dates, as YYYY-MM-DD.
     """
 
     is_active: bool = False
@@ -238,6 +239,7 @@ class LoggedSettings(NamedTuple):
     format_level: int = 0
     terms_with_rules: tuple[str, ...] = ()
     time_zone: str | None = None
+    last_days: Mapping[str, str] = {}
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,20 +11,23 @@ from typing import TYPE_CHECKING
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
 from nodes.rooms.wire.schema import ProgramRequest
+from ops.config.time_zone import today
 from ops.errors import OperationError
 from ops.services.bookings.fields import BookingFields
 from ops.services.bookings.new_requests import apply_date_range
-from ops.services.bookings.times import describe_dates, describe_hours, parse_dates, parse_hours
+from ops.services.bookings.times import describe_dates, describe_hours, has_dates, parse_dates, parse_hours
 from ops.services.days import DayRange
 from ops.services.errors import InvalidInput, NotFound, require_name
 from ops.services.outside_accounts import outside_account_notes
 from ops.services.plans import Actor, CommandPlan, Note, ReadHistory
+from ops.text.translations import Translations
 from projections.rooms.domain.catalog import LAB, Room
 from projections.rooms.domain.headcount import with_headcount
 from projections.rooms.domain.requirements import EVENTS_PROGRAM, Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
 
 if TYPE_CHECKING:
+    from ops.services.terms.years import Year
     from projections.rooms.history.store import RequestHistory
 
 
@@ -32,9 +35,9 @@ if TYPE_CHECKING:
 class NewBooking:
     """A request for rooms. Repeating its `id` repeats its result. Raises InvalidInput.
 
-    `term` is None for the current term. `rooms` asks for exactly those rooms, whatever their kind; if there are
-    several, `fields.seats` is their total. `spread` asks for as many classrooms as that total needs; both room counts
-    must then be 0. `is_event` means that `program` only repeats the detail `title`.
+    `term` is None for the current term, or the one that contains the dates. `rooms` asks for exactly those rooms,
+    whatever their kind; if there are several, `fields.seats` is their total. `spread` asks for as many classrooms as
+    that total needs; both room counts must then be 0. `is_event` means that `program` only repeats the detail `title`.
     """
 
     id: str
@@ -62,6 +65,21 @@ class NewBooking:
             raise InvalidInput("weeks", "invalid_input.needs_times")
 
 
+class DatesOutsideTerms(InvalidInput):
+    """No published term contains a booking's dates. The message is the default term's refusal, and then `remedy`.
+
+    `year` is set if an operator can open it for these dates.
+    """
+
+    def __init__(self, refusal: InvalidInput, remedy: Note, year: Year | None = None) -> None:
+        super().__init__(refusal.field, refusal.key, refusal.values, refusal.kind)
+        self.remedy = remedy
+        self.year = year
+
+    def text(self, translate: Translations | None = None, name_field: Callable[[str], str] = str) -> str:
+        return f"{super().text(translate, name_field).removesuffix('.')}. {self.remedy.text(translate)}"
+
+
 def find_spread_error(room_count: int, seats: int | None) -> str | None:
     """Return the name of the error message if a request with these numbers cannot be spread."""
     if room_count:
@@ -84,8 +102,12 @@ def build_request(
     read_history: ReadHistory, config: ClusterConfig, booking: NewBooking
 ) -> tuple[ProgramRequest, tuple[Note, ...]]:
     """Return the request of a booking or a hold, and notes on its times and accounts."""
+    term = booking.term
+    if term is None and _may_state_dates(booking):
+        chosen_term = resolve_term(read_history, config, booking, config.current_term)
+        term = None if chosen_term == config.current_term else chosen_term  # None leaves the choice to the primary
     request = ProgramRequest(
-        booking.program, booking.classrooms, booking.labs, booking.term, booking.id, partial=booking.partial
+        booking.program, booking.classrooms, booking.labs, term, booking.id, partial=booking.partial
     )
     if booking.rooms:
         ids = tuple(room.id for room in sorted(booking.rooms, key=lambda room: room.kind == LAB))
@@ -94,11 +116,50 @@ def build_request(
         request = request._replace(planned=ids[0], also_planned=ids[1:], planned_only=True)
     if not booking.fields.values and booking.days == DayRange():
         return request, ()
-    read_calendar = cache(lambda: _find_calendar(read_history(), config, booking.term or config.current_term))
+    read_calendar = cache(lambda: _find_calendar(read_history(), config, term or config.current_term))
     requirements, notes = _build_requirements(booking.fields, booking.days, read_calendar)
     if booking.spread or (request.also_planned and requirements.seats):
         requirements = with_headcount(requirements, requirements.seats)
     return request._replace(fit=requirements), (*notes, *outside_account_notes(config, requirements.accounts))
+
+
+def resolve_term(read_history: ReadHistory, config: ClusterConfig, booking: NewBooking, default_term: str) -> str:
+    """Return the term for a booking that names none. Raises InvalidInput, such as DatesOutsideTerms."""
+    try:
+        history = read_history()
+    except OperationError:  # without a log on this machine, the other terms are not known
+        return default_term
+    from ops.services.bookings.term_choice import choose_term  # slow to import
+
+    term, year, remedy = choose_term(history, config, booking, default_term)
+    if year is not None:
+        # Any other mistake comes first, so that nobody opens a year for a booking that then fails.
+        _build_requirements(booking.fields, booking.days, lambda: year.calendar)
+        remedy = Note("booking_terms.not_open", {"first": year.calendar.first, "last": year.calendar.last})
+    if remedy is not None:
+        try:
+            _build_requirements(booking.fields, booking.days, lambda: _find_calendar(history, config, term))
+        except InvalidInput as refusal:
+            raise DatesOutsideTerms(refusal, remedy, year) from None
+    return term
+
+
+def ended_term_warning(config: ClusterConfig, term: str) -> Note | None:
+    """Return the warning for a booking that went to `term` by default, if that term has ended. It reads no log."""
+    last_day = config.logged.last_days.get(term)
+    if last_day is None or last_day >= str(today()):
+        return None
+    return Note("booking_terms.ended", {"term": term, "last": last_day})
+
+
+def _may_state_dates(booking: NewBooking) -> bool:
+    """Return whether a booking may have dates. One that has none is planned without reading a log."""
+    fields, days = booking.fields, booking.days
+    if fields.dates:
+        return True
+    if days.start or days.end:
+        return bool(fields.hours or fields.when)
+    return not fields.weeks and has_dates(fields.when or "")
 
 
 def _build_requirements(

@@ -9,7 +9,7 @@ from typing import Final
 from ops.errors import REFUSED
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.booking_editor import BookingEditor
-from ops.services.bookings.correction_scope import CorrectionScope
+from ops.services.bookings.correction_scope import CorrectionScope, InvalidCorrection
 from ops.services.bookings.fields import BookingFields
 from ops.services.bookings.restoration import restore_in_former_room
 from ops.services.bookings.times import describe_dates, describe_hours, parse_dates, parse_hours
@@ -113,6 +113,9 @@ def _build_amendment(editor: BookingEditor, change: BookingChange, notes: list[N
     booking, values, day = editor.booking, change.fields.values, change.days.start
     scope = CorrectionScope.of(change.days, change.during)
     if not values:
+        calendar = booking.calendar
+        if calendar is not None and scope.last is not None and scope.last > calendar.last:
+            raise InvalidCorrection("beyond_term", {"day": scope.last, "first": calendar.first, "last": calendar.last})
         return editor.change_date_range(scope)
     scope.check(editor.base_command.term, booking.calendar)
     if (when := values.pop("when", None)) is not None:

@@ -46,7 +46,7 @@ def plan_hold(
     reserve = build_hold_request(
         config, faculty_id, configured_program_ids(config).get((faculty_id, program), 0), request
     )
-    return CommandPlan(reserve._replace(by_name=True, default_term=booking.term is None), role, notes)
+    return CommandPlan(reserve._replace(by_name=True, default_term=request.term is None), role, notes)
 
 
 def plan_hold_answer(

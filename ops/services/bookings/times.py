@@ -57,19 +57,26 @@ def parse_dated_spans(texts: Iterable[str]) -> tuple[DatedSpan, ...]:
     return tuple(sorted(dates))
 
 
+def has_dates(text: str) -> bool:
+    """Return whether `when` has dates rather than weekly times."""
+    with suppress(InvalidInput):
+        if not text or parse_hours("when", text):
+            return False
+    from ops.lists.times.single_date import has_dated_meetings
+
+    return has_dated_meetings(text)
+
+
 def parse_dates(text: str, weeks: Weeks, read_calendar: Callable[[], TermCalendar | None]) -> tuple[DatedSpan, ...]:
     """Parse the dates in `when`, such as `Oct 14 10-12`. Return none for weekly times. Raises InvalidInput.
 
     If `read_calendar` raises OperationError, because this machine has no log, the dates must include their years.
     """
-    with suppress(InvalidInput):
-        if not text or parse_hours("when", text):
-            return ()
+    if not has_dates(text):
+        return ()
     from ops.lists.times import single_date
     from ops.lists.times.time_parser import TimeParseError
 
-    if not single_date.has_dated_meetings(text):
-        return ()
     if weeks:
         raise InvalidInput("weeks", "invalid_input.weeks_with_dates")
     try:

@@ -45,7 +45,7 @@ from ops.config.cluster_options import ClusterOptions
 from ops.config.command_lines import pasteable_command, pasteable_option
 from ops.config.time_zone import today
 from ops.errors import REFUSED, UNREACHABLE, OperationError
-from ops.services.bookings.book import NewBooking, plan_booking
+from ops.services.bookings.book import DatesOutsideTerms, NewBooking, ended_term_warning, plan_booking
 from ops.services.bookings.fields import BookingFields
 from ops.services.bookings.new_requests import booked_times
 from ops.services.bookings.submit import ignored_requirements_warning
@@ -68,7 +68,8 @@ EXIT_CODES = {ACCEPTED: OK, UNAVAILABLE: UNREACHABLE, UNKNOWN: UNREACHABLE}
 @click.argument("labs", type=click.IntRange(0, 1_000), required=False)
 @cluster_options
 @click.option("--faculty", "faculty_id", type=int, metavar="ID", help="The program's faculty.")
-@click.option("--term", type=NAME, help="The term (default: the current one).")
+@click.option("--term", type=NAME, help="The term (default: the current one, or the one with the dates).")
+@click.option("--open-year", is_flag=True, help="For dates outside every term, open their year without asking.")
 @click.option("--partial", is_flag=True, help="Accept fewer rooms if not all are available.")
 @click.option("--spread", is_flag=True, help="Take as many classrooms as --seats people need.")
 @request_field_options
@@ -96,6 +97,10 @@ def request(cluster: ClusterOptions, faculty_id: int | None, term: str | None, o
 
     With dates, as in "Oct 14 10-12", "Jan 12-14 9-17" or "Jan 12 10-12, Jan 19 10-12", the rooms are booked for those
     meetings, even during a break. This needs a term with dates. Without a log on this machine, include the year.
+
+    Without --term, dates outside the current term go to the first published term that contains them all, or else to
+    the calendar for their year, which ignores the terms' breaks. An operator is asked before that calendar is opened.
+    This needs a log on this machine.
 
     If the program or term looks like a misspelling of an existing one, or the program already has rooms from an
     identical request, you are asked to confirm. Without a terminal, a note is printed instead.
@@ -149,25 +154,51 @@ def request(cluster: ClusterOptions, faculty_id: int | None, term: str | None, o
         days=parse_day_options(values),
     )
     checks = not values["is_new"] and transaction_id is None
-    _submit_request(cluster.with_cached_configuration(), booking, checks=checks, review=values["review"], output=output)
+    if values["review"] and not sys.stdin.isatty():
+        raise click.UsageError("--review requires a terminal")
+    cluster = cluster.with_cached_configuration()
+    config, program_request = _plan_request(cluster, booking, opens_year=values["open_year"])
+    program_request = program_request._replace(checks=checks)
+    _submit_request(cluster, config, booking, program_request, review=values["review"], output=output)
 
 
-def _submit_request(cluster: ClusterOptions, booking: NewBooking, *, checks: bool, review: bool, output: str) -> None:
+def _plan_request(
+    cluster: ClusterOptions, booking: NewBooking, *, opens_year: bool
+) -> tuple[ClusterConfig, ProgramRequest]:
+    """Return the current configuration and the request, after opening the year that its dates may need."""
+    config = current_configuration(cluster)
+    actor = Actor.with_key(principals.program(booking.faculty))
+    try:
+        plan = plan_booking(lambda: local_log(cluster).current(), config, actor, booking)
+    except DatesOutsideTerms as refusal:
+        from ops.commands.rooms.bookings.year_prompt import open_year_or_refuse  # slow to import
+
+        sender = Sender.for_command(config)
+        _require_faculty(sender, booking.faculty)
+        open_year_or_refuse(cluster, sender, refusal, agreed=opens_year)
+        config = current_configuration(cluster)  # the year's rules decide which key sends the request
+        plan = plan_booking(local_log(cluster).current, config, actor, booking)
+    print_notes(plan.notes)
+    return config, plan.command
+
+
+def _submit_request(
+    cluster: ClusterOptions,
+    config: ClusterConfig,
+    booking: NewBooking,
+    request: ProgramRequest,
+    *,
+    review: bool,
+    output: str,
+) -> None:
     """Send the request to the faculty (with `review`, directly to the servers) and print the result.
 
     Raise click's Exit with the exit status, or OperationError, ConfigError or KeysError.
     """
-    config = current_configuration(cluster)
     faculty_id = booking.faculty
-    actor = Actor.with_key(principals.program(faculty_id))
-    plan = plan_booking(lambda: local_log(cluster).current(), config, actor, booking)
-    print_notes(plan.notes)
-    request = plan.command._replace(checks=checks)
+    chosen_term = request.term if booking.term is None else None
     if review:
         from ops.commands.rooms.bookings.proposal_prompt import review_proposal
-
-        if not sys.stdin.isatty():
-            raise click.UsageError("--review requires a terminal")
     cluster_flags = cluster.cluster_flag
     sender = Sender.for_command(config)
     check_name = partial(refuse_similar_name, cluster, config, faculty_id)
@@ -200,10 +231,12 @@ def _submit_request(cluster: ClusterOptions, booking: NewBooking, *, checks: boo
         if output == JSON:
             retry_fields = {"again": retry_command} if response.status == UNKNOWN else {}
             date_fields = {"dates": dates} if dates else {}
+            term_fields = {"term": chosen_term} if chosen_term else {}
             print_json(
                 {
                     "faculty_id": faculty_id,
                     **fields_of(response),
+                    **term_fields,
                     **date_fields,
                     **retry_fields,
                     "elapsed_ms": elapsed_ms,
@@ -212,11 +245,14 @@ def _submit_request(cluster: ClusterOptions, booking: NewBooking, *, checks: boo
         else:
             advice = _connection_advice(config, faculty_id, response, cluster)
             denial = _denial_lines(cluster, faculty_id, request, response)
-            echo("\n".join((*_result_lines(response, elapsed_ms, retry_command, advice, dates), *denial)))
+            echo("\n".join((*_result_lines(response, elapsed_ms, retry_command, advice, dates, chosen_term), *denial)))
     if response.status == UNKNOWN and exit_code != INTERRUPTED and output != JSON:
         print_outage(cluster)
     if response.status == ACCEPTED and (note := ignored_requirements_warning(request, response)):
         echo(note, err=True)
+    is_in_current_term = response.status == ACCEPTED and request.term is None
+    if is_in_current_term and (warning := ended_term_warning(config, config.current_term)):
+        echo(f"warning: {printable_text(warning.text())}", err=True)
     if response.status == ACCEPTED and (request.fit or ANY).accounts:
         _print_clashes(cluster, faculty_id, response)
     raise click.exceptions.Exit(exit_code)
@@ -296,7 +332,12 @@ def _requirement_options(requirements: Requirements | None) -> Iterator[str]:
 
 
 def _result_lines(
-    response: Res, elapsed_ms: float, retry_command: str, advice: Iterable[str], dates: str = ""
+    response: Res,
+    elapsed_ms: float,
+    retry_command: str,
+    advice: Iterable[str],
+    dates: str = "",
+    term: str | None = None,
 ) -> Iterator[str]:
     """Yield the lines of a result. Print them in one write: a reader such as `head` may exit after the first."""
     reason = f": {printable_text(response.reason)}" if response.reason else ""
@@ -312,6 +353,8 @@ def _result_lines(
             yield f"{title:<12} {len(rooms)}: {room_list(rooms)}"
     if response.now is not None:
         yield f"now          {len(response.now)}: {room_list(response.now)}"
+    if term:
+        yield f"term         {printable_text(term)}"
     if dates:
         yield f"dates        {dates}"
     if response.receipt is not None:

@@ -14,7 +14,7 @@ from nodes.rooms import principals
 from nodes.rooms.configured_machine import configured_calendars
 from nodes.rooms.wire.schema import Res
 from ops.config.time_zone import utc_datetime
-from ops.services.bookings.book import NewBooking, plan_booking
+from ops.services.bookings.book import NewBooking, ended_term_warning, plan_booking, resolve_term
 from ops.services.bookings.hold import plan_hold
 from ops.services.bookings.new_requests import booked_times
 from ops.services.bookings.room_requests import requested_break_name
@@ -64,7 +64,9 @@ class RoomRequest(Input):
     program: Annotated[Name, Meta(description="The program's name or, for a requester, the title.")]
     classrooms: Annotated[_Count, Meta(description="By default 1, or 0 with `spread`.")] | UnsetType = UNSET
     labs: _Count = 0
-    term: Name | None = None
+    term: Annotated[
+        Name | None, Meta(description="By default the current term, or the published one that contains the dates.")
+    ] = None
     partial: Annotated[bool, Meta(description="Accept fewer rooms if not all are free.")] = False
     seats: Seats = 0
     needs: Annotated[Labels, Meta(description="Required features.")] = ()
@@ -104,6 +106,8 @@ class RequestResult(msgspec.Struct):
     ] = None
     owner: Annotated[str | None, Meta(description="The requester. Then `HELD` means pending approval.")] = None
     break_name: Annotated[str | None, Meta(description="The break in which a requester's request meets.")] = None
+    term: Annotated[str | None, Meta(description="The request's term.")] = None
+    warning: Annotated[str | None, Meta(description="Set if the request named no term, and its term has ended.")] = None
 
 
 async def request_rooms(call: Call, parameters: RequestPath, body: RoomRequest) -> RequestResult:
@@ -116,13 +120,11 @@ async def request_rooms(call: Call, parameters: RequestPath, body: RoomRequest) 
     faculty_id = faculty_id_from_path(call.api, parameters)
     if not call.person.is_requester:  # a 403 comes first
         call.require_principal(principals.faculty(faculty_id) if body.hold else principals.program(faculty_id))
-    actor = call.person.actor
     term = api.term(body.term)
     booking = NewBooking(
         id=validate_name("id", parameters.id),
         faculty=faculty_id,
         program=validate_name("program", body.program),
-        term=term,
         classrooms=body.classroom_count,
         labs=body.labs,
         partial=body.partial,
@@ -130,12 +132,23 @@ async def request_rooms(call: Call, parameters: RequestPath, body: RoomRequest) 
         fields=parse_booking_fields(body),
         days=DayRange(body.first, body.until, body.on, body.whole_term),
     )
-    if body.room is not None or actor.owner:
+    if body.term is None:
+        term = resolve_term(lambda: api.history, api.config, booking, default_term=term)
+    booking.term = term
+    owner = call.person.actor.owner
+    if body.room is not None or owner:
         booking.rooms = [_require_single_room(api, term, body)]
-    if body.hold or actor.owner:
-        return await _hold_rooms(call, booking)
-    request = plan_booking(lambda: api.history, api.config, actor, booking).command
+    result = await (_hold_rooms(call, booking) if body.hold or owner else _book_rooms(call, booking))
+    if body.term is None and (warning := ended_term_warning(api.config, term)):
+        result.warning = warning.text()
+    return result
+
+
+async def _book_rooms(call: Call, booking: NewBooking) -> RequestResult:
+    api = call.api
+    faculty_id = booking.faculty
     transaction_id = booking.id
+    request = plan_booking(lambda: api.history, api.config, call.person.actor, booking).command
     if awaits_answer(api, faculty_id, transaction_id):  # the faculty would accept the hold on the program's behalf
         raise ApiError(409, "this id was already used with hold; send an answer instead", code=CONFLICT)
     record = partial(call.record_in_audit_trail, "asked for rooms", faculty=faculty_id, transaction=transaction_id)
@@ -229,6 +242,7 @@ async def _send_reserve(call: Call, reserve: Reserve, act: str) -> RequestResult
         rooms=rooms,
         receipt=None,
         until=deadline,
+        term=reserve.term,
     )
     return _add_dates_to_result(result, booked_times(reply.fit, _term_calendar(api, reserve.term)))
 
@@ -238,10 +252,18 @@ async def build_request_result(call: Call, faculty_id: int, response: Res) -> Re
     await wait_until_readable(api, response.receipt.seq if response.receipt else 0)
     bookings = api.history.bookings_with_id(response.transaction_id, faculty_id)
     booking = bookings[-1] if bookings else None
+    term = booking.term.name if booking else None
     if response.status == ACCEPTED and booking and booking.reported_state == store.RELEASED:
         # The servers repeat the first result, which names rooms that others may have by now.
         return RequestResult(
-            response.transaction_id, "CANCELED", RELEASED, "the rooms were released", rooms=[], receipt=None, until=None
+            response.transaction_id,
+            "CANCELED",
+            RELEASED,
+            "the rooms were released",
+            rooms=[],
+            receipt=None,
+            until=None,
+            term=term,
         )
     result = RequestResult(
         response.transaction_id,
@@ -251,6 +273,7 @@ async def build_request_result(call: Call, faculty_id: int, response: Res) -> Re
         rooms=list(current_rooms(response)),
         receipt=to_api_receipt(response.receipt),
         until=None,
+        term=term,
     )
     if booking and (rejection := call.person.reader.view(booking).rejection):
         # The servers' reply is the same for every cause, which only the event records.

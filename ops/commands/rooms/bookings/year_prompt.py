@@ -1,0 +1,36 @@
+"""Internal: offer to open the year that `aulario request` needs for dates outside every term."""
+
+from __future__ import annotations
+
+import sys
+
+from nodes.rooms.client.sender import Sender
+from nodes.rooms.principals import OPERATOR
+from nodes.rooms.wire.schema import Res
+from ops.commands.log.command_log import local_log
+from ops.commands.rooms.bookings.request_prompts import ask_yes_no
+from ops.commands.terminal.wrapping import echo
+from ops.config.cluster_options import ClusterOptions
+from ops.errors import OperationError
+from ops.services.bookings.book import DatesOutsideTerms
+from ops.services.plans import Actor, Note
+from ops.services.server_requests import exit_status_of
+from ops.services.terms.years import plan_year_opening
+from ops.text.formatting import printable_text
+
+
+def open_year_or_refuse(cluster: ClusterOptions, sender: Sender, refusal: DatesOutsideTerms, *, agreed: bool) -> None:
+    """Open the year for a refused booking if an operator agrees, or has `agreed` by a flag. Raises OperationError."""
+    if refusal.year is None or sender.caller.operator is None:
+        raise refusal
+    days = {"first": refusal.year.calendar.first, "last": refusal.year.calendar.last}
+    plans = plan_year_opening(local_log(cluster).current(), sender.config, Actor.with_key(OPERATOR), refusal.year)
+    question = Note("booking_terms.question", days).text()
+    if not agreed and not (sys.stdin.isatty() and ask_yes_no(question)):
+        raise DatesOutsideTerms(refusal, Note("booking_terms.use_flag", days))
+    for plan in plans:
+        answer = sender.send(plan.command, plan.role)
+        if isinstance(answer, Res):
+            cause = printable_text(answer.reason or answer.code or answer.status)
+            raise OperationError(Note("booking_terms.failed", {**days, "cause": cause}).text(), exit_status_of(answer))
+    echo(Note("booking_terms.opened", days).text(), err=True)
