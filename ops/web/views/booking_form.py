@@ -12,6 +12,7 @@ from es.name_validation import clean_text, find_name_error
 from ops.config.time_zone import today
 from ops.lists.tables.cells import split_labels
 from ops.services.bookings.book import NewBooking
+from ops.services.bookings.classes import ClassNames, find_class, is_class, is_event
 from ops.services.bookings.fields import BookingFields
 from ops.services.bookings.new_requests import apply_date_range, validate_details
 from ops.services.days import DayRange
@@ -45,7 +46,7 @@ from projections.rooms.queries.availability import Availability
 
 FIELDS: Final = (
     "titulo", "fecha", "desde", "hasta", "personas", "repetir", "ultimo", "necesita", "facultad", "contacto", "aula",
-    "aulas", "nota", "periodo", "id", "omitir",
+    "aulas", "nota", "periodo", "id", "omitir", "clase",
 )  # fmt: skip
 
 WEEKLY, BIWEEKLY, WORKDAYS = "semanal", "quincenal", "laborables"
@@ -75,6 +76,7 @@ class BookingForm:
         availability: Availability,
         limits: BookingLimits,
         translate: Translations,
+        classes: Mapping[str, ClassNames] = {},
     ) -> None:
         assert availability.calendar is not None
         self._form_values = values
@@ -101,6 +103,7 @@ class BookingForm:
         self._days_skipped_for_breaks: list[date] = []
         self._omitted_days: list[date] = []
         self._validate_text_fields()
+        self._class = self._find_class(classes)
         try:
             self._fields, self._days = self._read_times()
             self._fields.seats, self._fields.needs = self._read_attendee_count(), self._read_features()
@@ -156,7 +159,7 @@ class BookingForm:
         details = {"title": title, "contact": values["contacto"]}
         if self.limits.is_for_requester:
             details = {"note": values["nota"]}
-        return NewBooking(
+        event = NewBooking(
             id=values["id"],
             faculty=self._faculty_id,
             program=title,
@@ -166,6 +169,7 @@ class BookingForm:
             fields=replace(self._fields, details=tuple(details.items())),
             days=self._days,
         )
+        return event if self._class is None else self._class.apply_to(event)
 
     def room_ids_without_approval(self) -> set[str]:
         """Return the free rooms that a requester gets at once."""
@@ -263,6 +267,15 @@ class BookingForm:
         self.errors["aula"] = self._translate("book.wrong.no_such_room" if name else "book.wrong.no_room", room=name)
         return None
 
+    def _find_class(self, classes: Mapping[str, ClassNames]) -> ClassNames | None:
+        name = clean_text(self._form_values["clase"])
+        if not name or self.limits.is_for_requester:
+            return None
+        found = find_class(classes, name)
+        if found is None:
+            self.errors["clase"] = self._translate("book.wrong.no_such_class", name=name)
+        return found
+
     def _validate_text_fields(self) -> None:
         title, contact = self._form_values["titulo"], self._form_values["contacto"]
         if find_name_error(clean_text(title)):
@@ -344,6 +357,29 @@ def form_values_of(booking: Booking) -> dict[str, str]:
         if list(meetings) == [(day, start, end) for day in days if not calendar.break_on(day)]:
             return values | {"repetir": repetition, "ultimo": str(meetings[-1].day)}
     return values
+
+
+def form_values_of_meeting(booking: Booking, meeting: Occurrence) -> dict[str, str]:
+    """Return the values of the form that books one more meeting, as a booking of its own."""
+    day, start, end = meeting
+    values = form_values_of(booking) | {"repetir": "", "ultimo": ""}
+    values |= {"fecha": str(day), "desde": format_time_input(start), "hasta": format_time_input(end)}
+    if booking.owner or is_event(booking):
+        return values
+    class_name = booking.name if is_class(booking) or booking.requirements.title else ""
+    return values | {"clase": class_name, "titulo": booking.requirements.title or booking.name}
+
+
+def form_values_of_continuation(booking: Booking) -> dict[str, str] | None:
+    """Return the values of the form that continues a booking after its last meeting, or None if it has no dates."""
+    meetings = _meetings_to_repeat(booking)
+    if booking.calendar is None or not booking.hours or not meetings:
+        return None
+    repetition = form_values_of(booking).get("repetir", "")
+    last = meetings[-1]
+    following_days = _expand_repetition_dates(last.day, last.day + timedelta(weeks=2), repetition or WEEKLY)
+    next_day = next(day for day in following_days if day > last.day)
+    return form_values_of_meeting(booking, last._replace(day=next_day)) | {"repetir": repetition}
 
 
 def _meetings_to_repeat(booking: Booking) -> list[Occurrence]:

@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from nodes.rooms import principals
 from ops.config.time_zone import today
+from ops.services.bookings.classes import is_event
 from ops.services.imports.term_for_import import is_row_unbooked
 from ops.text.reasons import IMPORT_UNDONE, ROW_MISSING
 from ops.web.authentication import SignedInUser
@@ -36,8 +37,7 @@ def find_rebooking(history: RequestHistory, booking: Booking, person: SignedInUs
         return Rebooking()
     before = booking.at((booking.cancelled_seq or booking.ended_seq) - 1)
     if booking.origin is None:
-        is_event = booking.calendar is not None and booking.at(0).requirements.title == booking.program
-        if is_event and before.hours:
+        if booking.calendar is not None and is_event(booking) and before.hours:
             return _repeat_event(before)
         return _repeat_request(before)
     ending = booking.ending_step()

@@ -4,10 +4,10 @@ import { fetched } from "/static/live.js";
 
 const DELAY_MS = 250;
 const PRIVATE = ["contacto", "nota"]; // never in a URL, which proxies log
-const WITHOUT_EFFECT = ["titulo", "aula", "aulas", ...PRIVATE];
+const WITHOUT_EFFECT = ["titulo", "clase", "aula", "aulas", ...PRIVATE];
 
 const form = document.getElementById("booking");
-const { desde: start, hasta: end } = form.elements;
+const { desde: start, hasta: end, ultimo: until, ultimo_propuesto: proposedUntil } = form.elements;
 let previousStart = start.valueAsNumber;
 let timer = 0;
 let hasChosenRooms = new URLSearchParams(location.search).has("aulas"); // as opposed to the proposed ones
@@ -30,11 +30,20 @@ async function refresh({ keepsRooms }) {
   showErrors(fresh);
   const rooms = document.getElementById("rooms");
   const hadFocus = rooms.contains(document.activeElement);
-  form.elements.periodo.value = fresh.forms.booking.elements.periodo.value;
+  followTerm(fresh.forms.booking.elements);
   rooms.replaceWith(fresh.getElementById("rooms"));
-  if (hadFocus) (form.querySelector("#rooms :checked") ?? form.querySelector("#rooms input"))?.focus();
+  if (hadFocus) (form.querySelector("#rooms :checked") ?? form.querySelector("#rooms input, #rooms button"))?.focus();
   const status = form.querySelector("#rooms .note") ?? document.getElementById("count");
   document.getElementById("announcement").textContent = status?.textContent ?? "";
+}
+
+/** Take over the values that depend on the term of the chosen dates, or on the class. */
+function followTerm(fresh) {
+  form.elements.periodo.value = fresh.periodo.value;
+  if (proposedUntil.value) until.value = proposedUntil.value = fresh.ultimo_propuesto.value;
+  if (!fresh.clase) return;
+  form.elements.clase.list.replaceWith(fresh.clase.list);
+  if (fresh.clase.value) form.elements.facultad.value ||= fresh.facultad.value;
 }
 
 function showErrors(fresh) {
@@ -64,8 +73,11 @@ function keepDuration() {
 }
 
 document.getElementById("refresh").hidden = true;
+// Half of a class's name is no error yet.
+form.elements.clase?.addEventListener("change", () => refresh({ keepsRooms: false }));
 form.addEventListener("input", ({ target }) => {
   if (target === start) keepDuration();
+  if (target === until) proposedUntil.value = "";
   if (target.name === "personas" && !hasChosenRooms) {
     // Enter may be pressed before the next proposal arrives.
     for (const box of form.querySelectorAll("[name=aulas]")) box.disabled = true;

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from functools import lru_cache
 from typing import Final
 from uuid import uuid4
 
+from markupsafe import Markup
 from starlette.datastructures import FormData, QueryParams
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
@@ -15,7 +17,10 @@ from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.schema import UNKNOWN, Res
 from ops.config.time_zone import now, today
 from ops.services.bookings.book import plan_booking
+from ops.services.bookings.classes import ClassNames, find_class, list_classes
 from ops.services.bookings.hold import plan_hold
+from ops.services.errors import InvalidInput
+from ops.services.terms.years import Year, plan_year_opening
 from ops.text.refusals import translate_refusal
 from ops.web.actions.commands import CommandSender, operator_principal, wait_for_request_number
 from ops.web.actions.page_action import PageAction
@@ -30,6 +35,7 @@ from ops.web.sessions import current_user, is_requester, signed_in_user
 from ops.web.views.booking_drafts import discard_draft, form_url, read_draft, redirect_to_form
 from ops.web.views.booking_form import FIELDS, REPETITIONS, BookingForm
 from ops.web.views.booking_limits import BookingLimits
+from ops.web.views.booking_term import FormTerm, FormTermChooser, year_in_words
 from ops.web.views.date_fields import DAY_MINUTES, parse_date_or_none, parse_minutes_or_none
 from ops.web.views.faculty_order import ordered_faculties
 from ops.web.views.links import BOOKING_PATH, day_url, format_time_input, meeting_url, request_url, url_with_query
@@ -40,6 +46,7 @@ from projections.rooms.domain.meeting_times import DAYS
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.booking import Booking
 from projections.rooms.queries.overview import nearest_day
+from projections.rooms.queries.years import open_years
 
 WAITING: Final = f"{BOOKING_PATH}/espera"
 _VALUE_CHARS_MAX: Final = 500
@@ -47,7 +54,11 @@ _NUMBER_CHARS_MAX: Final = 15
 _LIST_CHARS_MAX: Final = 10_000
 _CHOSEN_LAST: Final = "titulo", "aula"
 """The fields whose absence is not reported until the form is submitted."""
+_DEPEND_ON_TERM: Final = "fecha", "ultimo", "clase", "aula"
 _SHOWN_WITH_ROOMS: Final = {"aula", "reglas"}
+_PROPOSED_UNTIL: Final = "ultimo_propuesto"
+"""The last day that the form filled in. While the user leaves it alone, it follows the term of the chosen date."""
+_CACHED_MAX: Final = 8
 
 
 def build_routes(
@@ -56,31 +67,27 @@ def build_routes(
     """Return the routes of the booking form. Every POST redirects, so reloading or going back sends nothing."""
     history = follower.history
 
-    def select_term(request: Request, values: Mapping[str, str]) -> str:
-        """Return the stated term, unless it lacks the date and another open term has it."""
-        day = parse_date_or_none(values["fecha"])
-        stated = values["periodo"]
-        candidates = [stated] if map_builder.has_term(stated) else []
-        candidates += map_builder.terms_for_date(day or today())
-        if is_requester(request):
-            candidates = [term for term in (*candidates, *history.terms) if takes_requests(request, term)]
-        if not candidates:
+    def find_term(request: Request, values: Mapping[str, str]) -> FormTerm | None:
+        chooser = FormTermChooser(config, history, map_builder, signed_in_user(request), translations_for(request))
+        return chooser.choose(values)
+
+    def select_term(request: Request, values: Mapping[str, str]) -> FormTerm:
+        if (form_term := find_term(request, values)) is None:
             raise HTTPException(404, translations_for(request)("my_requests.no_term"))
-        if candidates[0] == stated and map_builder.calendar(stated) is None:
-            return stated
-        for term in candidates:
-            if day is not None and (calendar := map_builder.calendar(term)) is not None and day in calendar:
-                return term
-        return candidates[0]
+        return form_term
 
     def limits_for(request: Request, term: str) -> BookingLimits:
         return BookingLimits.of(history, term, signed_in_user(request).role, now())
 
-    def takes_requests(request: Request, term: str) -> bool:
-        calendar = map_builder.calendar(term)
-        if calendar is None or calendar.last < today() or not limits_for(request, term).is_term_open:
-            return False
-        return history.terms[term].closed_seq is None
+    @lru_cache(_CACHED_MAX)
+    def cached_classes(term: str, faculty_ids: tuple[int, ...], _newest: int) -> tuple[dict[str, ClassNames], Markup]:
+        classes = list_classes(history, config.current_term, term, faculty_ids)
+        return classes, Markup().join(Markup("<option>{}</option>").format(name) for name in classes)
+
+    def classes_for(request: Request, term: str) -> tuple[dict[str, ClassNames], Markup]:
+        """Return the classes that the user may book for, and their options, of which a term has thousands."""
+        faculty_ids = () if is_requester(request) else tuple(faculties_for(request))
+        return cached_classes(term, faculty_ids, history.seq)
 
     def faculties_for(request: Request) -> dict[int, str]:
         if is_requester(request):
@@ -127,12 +134,13 @@ def build_routes(
         translate = translations_for(request)
         values = _read_form_values(params, read_draft(request))
         # This is a lecturer's only link to the timetable, so it must lead there while no term accepts requests.
-        if is_requester(request) and not params and not any(takes_requests(request, term) for term in history.terms):
+        if is_requester(request) and not params and find_term(request, values) is None:
             return RedirectResponse("/aulas", 303)
-        term = select_term(request, values)
+        form_term = select_term(request, values)
+        term = form_term.name
         person = current_user(request)
         calendar = map_builder.calendar(term)
-        is_closed = term in history.terms and history.terms[term].closed_seq
+        is_closed = term in history.terms and history.terms[term].closed_seq and form_term.has_the_dates
         faculties = faculties_for(request)
         limits = limits_for(request, term)
         # The navigation links here without parameters, also in terms that are allocated by the whole week.
@@ -154,22 +162,33 @@ def build_routes(
                 request, BOOKING_PATH, _fill_default_times(values, calendar, limits) | {"id": str(uuid4())}
             )
         availability = map_builder.availability(term)
+        classes, class_options = classes_for(request, term)
+        if not values["facultad"] and values["clase"] and (chosen_class := find_class(classes, values["clase"])):
+            values["facultad"] = str(chosen_class.faculty_id)
         faculty_id, *other_faculty_ids = _possible_faculties(values, list(faculties), availability.catalog)
         if not other_faculty_ids:
             values["facultad"] = str(faculty_id)
-        booking = BookingForm(values, faculty_id, availability, limits, translate)
+        booking = BookingForm(values, faculty_id, availability, limits, translate, classes)
         errors = {
             name: message
             for name, message in booking.errors.items()
             if "revisar" in params or name not in _CHOSEN_LAST or values[name] or (name == "aula" and values["aulas"])
         }
+        if not form_term.has_the_dates:  # the form has checked these fields against another term
+            errors = {name: message for name, message in errors.items() if name not in _DEPEND_ON_TERM}
+            errors |= form_term.date_errors
+        year = form_term.missing_year.calendar if form_term.missing_year else open_years(history).get(term)
         refusals = translate.table("ask.refused")
         until = booking.free_until()
         return render_template(
             request,
             "rooms/book.html",
             values=values,
-            term=term,
+            term="" if year else term,
+            year=year_in_words(year, translate) if year else None,
+            year_to_open=form_term.missing_year,
+            proposed_until="" if values["ultimo"] else (year or calendar).last,
+            class_options=class_options,
             booking=booking,
             errors=errors,
             faculties=faculties,
@@ -182,11 +201,36 @@ def build_routes(
             sent=earlier_submission(request, values["id"]),
         )
 
+    async def open_year(request: Request, values: dict[str, str], year: Year) -> Response:
+        """Open a year, and return to the form. After a failure the form offers it again, which finishes it."""
+        translate = translations_for(request)
+        refused_values = values | {"rechazo": "YEAR_NOT_OPENED"}
+        action = PageAction(request, "opened a year", term=year.name)
+        try:
+            plans = plan_year_opening(history, config, action.person.actor, year)
+        except InvalidInput as error:
+            return redirect_to_form(request, BOOKING_PATH, refused_values | {"detalle": error.text(translate)})
+        for plan in plans:
+            answer = await action.send(sender, plan.command, plan.role)
+            if answer is None:
+                return redirect_to_form(request, BOOKING_PATH, values | {"rechazo": "YEAR_UNANSWERED"})
+            if isinstance(answer, Res):
+                cause = translate_refusal(answer.reason, translate)
+                return redirect_to_form(request, BOOKING_PATH, refused_values | {"detalle": cause})
+        return redirect_to_form(request, BOOKING_PATH, values, "#rooms")
+
     async def submit_booking(request: Request) -> Response:
         form = await read_form(request)
         values = _read_form_values(form, {})
         if "ver_dia" in form:
-            return RedirectResponse(day_url(select_term(request, values), parse_date_or_none(values["fecha"])), 303)
+            day = parse_date_or_none(values["fecha"])
+            return RedirectResponse(day_url(select_term(request, values).name, day), 303)
+        if "abrir" in form:
+            year = select_term(request, values).missing_year
+            # Without scripts, the dates may have changed since the button named its year.
+            if year is None or year.name != form["abrir"]:
+                return redirect_to_form(request, BOOKING_PATH, values)
+            return await open_year(request, values, year)
         if suggested := str(form.get("sugerida", "")):
             values["desde"], _, values["hasta"] = suggested.partition("-")
         if suggested or "actualizar" in form:
@@ -198,10 +242,16 @@ def build_routes(
         if values["facultad"] not in map(str, faculties_for(request)):
             raise HTTPException(403)
         faculty_id = int(values["facultad"])
-        term = select_term(request, values)
+        form_term = select_term(request, values)
+        term = form_term.name
         if map_builder.calendar(term) is None or not values["id"]:
             return redirect_to_form(request, BOOKING_PATH, values)
-        booking = BookingForm(values, faculty_id, map_builder.availability(term), limits_for(request, term), translate)
+        if not form_term.has_the_dates:
+            fragment = "#rooms" if form_term.missing_year else ""
+            return redirect_to_form(request, BOOKING_PATH, values | {"revisar": "1"}, fragment)
+        classes, _ = classes_for(request, term)
+        availability = map_builder.availability(term)
+        booking = BookingForm(values, faculty_id, availability, limits_for(request, term), translate, classes)
         # A repeated submission finds the room taken by its own booking. The servers answer it like the first.
         is_retry = bool(booking.rooms) and earlier_submission(request, values["id"]) is not None
         if booking.errors.keys() - (_SHOWN_WITH_ROOMS if is_retry else set()):
@@ -245,6 +295,8 @@ def build_routes(
 
 def _read_form_values(fields: FormData | QueryParams, draft: Mapping[str, str]) -> dict[str, str]:
     values = {name: str(fields.get(name, draft.get(name, ""))).strip()[:_VALUE_CHARS_MAX] for name in FIELDS}
+    if values["ultimo"] == fields.get(_PROPOSED_UNTIL):
+        values["ultimo"] = ""
     values["omitir"] = str(fields.get("omitir", ""))[:_LIST_CHARS_MAX]
     return values | {"aulas": "\t".join(map(str, fields.getlist("aulas")))[:_LIST_CHARS_MAX]}
 
@@ -265,7 +317,8 @@ def _fill_default_times(values: dict[str, str], calendar: TermCalendar, limits: 
     start = parse_minutes_or_none(values["desde"])
     if start is None:
         start = first.hour * 60
-    default_day = nearest_day(calendar, first.date())
+    # After the last term, the nearest day would be in the past.
+    default_day = max(nearest_day(calendar, first.date()), today())
     defaults = {
         "fecha": str(default_day),
         "desde": format_time_input(start),

@@ -29,9 +29,10 @@ from ops.web.rooms.pages.bookings.instructors import ACCOUNTS, parse_accounts_fi
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user, signed_in_user
+from ops.web.views.booking_form import form_values_of_continuation
 from ops.web.views.date_fields import InvalidField
 from ops.web.views.default_scope import days_from_form, scope_template_context
-from ops.web.views.links import MEETING_PATH, request_url, url_with_query
+from ops.web.views.links import BOOKING_PATH, MEETING_PATH, request_url, url_with_query
 from ops.web.views.localization import blocking_request, refusal_in_words
 from ops.web.views.selected_meeting import (
     LATER,
@@ -80,6 +81,7 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Pa
         is_named_by_title = history.directory.is_active and current[NAME] == current[TITLE]
 
         def render_form(errors: Mapping[str, str], problem: str = "", blocking: int | None = None) -> Response:
+            continuation = form_values_of_continuation(booking)
             return render_template(
                 request,
                 "rooms/edit_booking.html",
@@ -95,6 +97,7 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Pa
                 seq=seq,
                 # Times from an offer's link are shown in the text field, with their error.
                 times_url="" if TIMES in edited else _time_form_url(selected_meeting(request, follower, booking)),
+                continuation_url=url_with_query(BOOKING_PATH, continuation) if continuation else "",
                 is_for_dates=state.calendar is not None and not is_weekly(state.requirements.times),
                 **scope_template_context(form, state.calendar, translate, state.requirements),
             )

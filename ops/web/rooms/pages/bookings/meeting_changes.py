@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
 from typing import Any, Final, NamedTuple
 from urllib.parse import urlencode
@@ -44,8 +44,9 @@ from ops.web.live.log_follower import LogFollower
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import signed_in_user
-from ops.web.views.date_fields import InvalidField, parse_date_in_term, parse_time_range
-from ops.web.views.links import MEETING_PATH, format_time_input, meeting_url, request_url
+from ops.web.views.booking_form import form_values_of_meeting
+from ops.web.views.date_fields import InvalidField, parse_date_in_term, parse_date_or_none, parse_time_range
+from ops.web.views.links import BOOKING_PATH, MEETING_PATH, format_time_input, meeting_url, request_url, url_with_query
 from ops.web.views.localization import redirect_with_refusal
 from ops.web.views.room_choice import suitable_rooms
 from ops.web.views.room_map import RoomMapBuilder
@@ -205,7 +206,7 @@ def build_routes(
                 "rooms/reschedule_meeting.html",
                 400 if errors else 200,
                 values=values,
-                calendar=meetings.calendar,
+                separate_url=_separate_booking_url(selected, meetings, values) if errors else "",
                 weekdays=DAYS if meetings.includes_later and meetings.weekdays else (),
                 errors=errors,
                 choices=choices,
@@ -309,6 +310,15 @@ def _free_rooms(
     suitable_ids = {room.id for room in suitable}
     others = [room for room in reversed(suitable_rooms(catalog, free, ANY)) if room.id not in suitable_ids]
     return FreeRoomChoices(suitable, others)
+
+
+def _separate_booking_url(selected: SelectedMeeting, meetings: SelectedMeetings, values: Mapping[str, Any]) -> str:
+    """Return the URL that books a meeting's new date if that is outside its term, which it cannot leave, or ""."""
+    day = parse_date_or_none(values["dia"])
+    if day is None or day in meetings.calendar:
+        return ""
+    fields = form_values_of_meeting(selected.booking, meetings.occurrence._replace(day=day))
+    return url_with_query(BOOKING_PATH, fields | {"desde": values["desde"], "hasta": values["hasta"]})
 
 
 def _time_form_values(meetings: SelectedMeetings, params: QueryParams) -> dict[str, Any]:

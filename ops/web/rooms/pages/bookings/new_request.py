@@ -53,6 +53,7 @@ from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, p
 from projections.rooms.domain.term_rules import REQUESTS_PROGRAM
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.room_status import FREE
+from projections.rooms.queries.years import is_year
 
 PATH: Final = "/pedir"
 WAITING: Final = f"{PATH}/espera"
@@ -127,10 +128,12 @@ def build_routes(
         values = _read_form_values(params)
         values["periodo"] = values["periodo"] or map_builder.preselected_term
         term = selected_term(values)
+        # A year would take a request without dates for 52 weeks, so only a link that repeats its booking selects it.
         terms = [
             name
             for name in map_builder.terms(term)
-            if name not in history.terms or history.terms[name].closed_seq is None
+            if (name not in history.terms or history.terms[name].closed_seq is None)
+            and (name == term or not is_year(history, name))
         ]
         faculties = bookable_faculties(person, config, history)
         translate = translations_for(request)

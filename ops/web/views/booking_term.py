@@ -1,0 +1,148 @@
+"""Internal: choose the term in which the booking form books, for its user and its dates."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import date
+from typing import NamedTuple
+
+from nodes.config.cluster import ClusterConfig
+from ops.config.time_zone import now, today
+from ops.services.bookings.term_choice import find_term_for_days, find_year_to_open
+from ops.services.errors import InvalidInput
+from ops.services.terms.years import Year
+from ops.text.dates import date_in_words
+from ops.text.translations import Translations
+from ops.web.authentication import SignedInUser
+from ops.web.views.booking_limits import BookingLimits
+from ops.web.views.date_fields import parse_date_or_none
+from ops.web.views.room_map import RoomMapBuilder
+from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.years import is_year, open_years
+
+
+class FormTerm(NamedTuple):
+    """The term of a booking form.
+
+    If no term contains the dates, `name` is only the nearest one. Then the user can open `missing_year`, or
+    `date_errors` says by field what to do instead.
+    """
+
+    name: str
+    missing_year: Year | None = None
+    date_errors: Mapping[str, str] = {}
+
+    @property
+    def has_the_dates(self) -> bool:
+        return self.missing_year is None and not self.date_errors
+
+
+class FormTermChooser:
+    """Choose among the terms in which one user can book."""
+
+    def __init__(
+        self,
+        config: ClusterConfig,
+        history: RequestHistory,
+        map_builder: RoomMapBuilder,
+        person: SignedInUser,
+        translate: Translations,
+    ) -> None:
+        self._config = config
+        self._history = history
+        self._map_builder = map_builder
+        self._person = person
+        self._translate = translate
+
+    def choose(self, values: Mapping[str, str]) -> FormTerm | None:
+        """Return the term for the form's values, or None for a requester while no term takes requests."""
+        history, map_builder = self._history, self._map_builder
+        first = parse_date_or_none(values["fecha"])
+        # A year is chosen only by the dates, although the form sends it back.
+        stated = values["periodo"]
+        is_stated = map_builder.has_term(stated) and not is_year(history, stated)
+        if is_stated and not self._person.is_requester and self._needs_other_page(stated, first):
+            return FormTerm(stated)
+        candidates = [*([stated] if is_stated else []), *map_builder.terms_for_page(first or today())]
+        terms = list(filter(self._is_offered, candidates))
+        if not terms and self._person.is_requester:
+            return None
+        nearest = terms[0] if terms else map_builder.default_term
+        if first is None and map_builder.has_ended(nearest):
+            first = today()
+        if first is None or map_builder.calendar(nearest) is None:
+            return FormTerm(nearest)
+        until = parse_date_or_none(values["ultimo"]) if values["repetir"] else None
+        last = max(first, until or first)
+        if term := self._find_term(nearest, values["id"], first, last):
+            return FormTerm(term)
+        nearest = next((term for term in terms if self._contains(term, first, first)), nearest)
+        return self._outside_terms(nearest, first, last)
+
+    def _find_term(self, preferred: str, form_id: str, first: date, last: date) -> str | None:
+        history = self._history
+        hidden_terms = {term for term in history.terms if not self._is_offered(term)}
+        if self._person.operator is None:
+            hidden_terms.update(open_years(history))
+        # A repeated submission must go to its first term, even if another one has the dates by now.
+        used_terms = [booking.term.name for booking in history.bookings_with_id(form_id)]
+        for term in (*used_terms, preferred):
+            if term not in hidden_terms and self._contains(term, first, last):
+                return term
+        return find_term_for_days(history, self._config, first, last, hidden_terms)
+
+    def _outside_terms(self, nearest: str, first: date, last: date) -> FormTerm:
+        translate = self._translate
+        if self._person.operator is not None:
+            try:
+                year = find_year_to_open(self._history, self._config, first, last)
+            except InvalidInput as error:
+                return FormTerm(nearest, date_errors={"fecha" if first == last else "ultimo": error.text(translate)})
+            if year is not None:
+                return FormTerm(nearest, year)
+        calendar = self._map_builder.calendar(nearest)
+        assert calendar is not None
+        field, day = ("ultimo", last) if first in calendar and first != last else ("fecha", first)
+        problem = translate("single_date.outside", day=day, first=calendar.first, last=calendar.last)
+        remedy = translate(f"book.outside.{self._why_no_year(first)}", term=self._config.current_term)
+        return FormTerm(nearest, date_errors={field: f"{problem} {remedy}"})
+
+    def _why_no_year(self, first: date) -> str:
+        if self._person.is_requester:
+            return "requester"
+        if self._person.operator is None:
+            return "coordinator"
+        if self._map_builder.calendar(self._config.current_term) is None:
+            return "undated"
+        return "past" if first < today() else "unpublished"
+
+    def _needs_other_page(self, term: str, day: date | None) -> bool:
+        """Return whether a stated term has no dates, or is closed although the user means it."""
+        calendar = self._map_builder.calendar(term)
+        return calendar is None or (self._is_closed(term) and (day is None or day in calendar))
+
+    def _is_offered(self, term: str) -> bool:
+        map_builder = self._map_builder
+        has_dates = map_builder.calendar(term) is not None
+        if self._person.is_requester:
+            limits = BookingLimits.of(self._history, term, self._person.role, now())
+            return has_dates and limits.is_term_open and not map_builder.has_ended(term)
+        # A new draft without dates must not keep staff from booking the days until it begins.
+        return not self._is_closed(term) and (has_dates or term == map_builder.default_term)
+
+    def _is_closed(self, term: str) -> bool:
+        return term in self._history.terms and self._history.terms[term].closed_seq is not None
+
+    def _contains(self, term: str, first: date, last: date) -> bool:
+        calendar = self._map_builder.calendar(term)
+        return calendar is not None and first in calendar and last in calendar
+
+
+def year_in_words(year: TermCalendar, translate: Translations) -> dict[str, str]:
+    """Return the values of the sentences that name a year's first and last day."""
+    days = {"first": year.first, "last": year.last}
+    return {
+        name: translate("book.year.date", date=date_in_words(day, translate), year=str(day.year))
+        for name, day in days.items()
+    }
