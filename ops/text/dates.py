@@ -40,6 +40,10 @@ def date_in_words(day: date, translate: Translations, *, weekday: bool = False) 
     return translate("dates.weekday", weekday=translate(f"days.{DAYS[day.weekday()]}"), date=text) if weekday else text
 
 
+def date_with_year_in_words(day: date, translate: Translations) -> str:
+    return translate("today.with_year", date=date_in_words(day, translate), year=str(day.year))
+
+
 def meeting_in_words(meeting: Occurrence, translate: Translations) -> str:
     """Format a meeting: `Tuesday, October 13, 10:00–11:30`."""
     return f"{date_in_words(meeting.day, translate, weekday=True)}, {time_range_in_words(meeting.start, meeting.end)}"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from datetime import date
 
-from ops.text.dates import date_in_words, dates_in_words, meetings_in_words
+from ops.text.dates import date_in_words, date_with_year_in_words, dates_in_words, meetings_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.reasons import translated_reason
 from ops.text.room_ranges import abbreviate_room_ids
@@ -33,8 +33,7 @@ def term_position_in_words(overview: Overview, translate: Translations) -> str:
 
 
 def _date_relative_to_today(today: date, day: date, translate: Translations) -> str:
-    text = date_in_words(day, translate)
-    return text if day.year == today.year else translate("today.with_year", date=text, year=str(day.year))
+    return date_in_words(day, translate) if day.year == today.year else date_with_year_in_words(day, translate)
 
 
 def section_problem_in_words(section: PendingSection, translate: Translations) -> str:

@@ -73,6 +73,7 @@ FOR_OPERATORS = {
     "close a room": Attempt("POST", "/aulas/corregir", f"{CORRECTION}&accion=cerrar&elegida={{room}}&mudar=1&vista=1"),
     "reopen a room": Attempt("POST", "/aulas/corregir", f"{CORRECTION}&accion=reabrir&elegida=A-3&visto={{closure}}"),
     "confirm an operator's preview": Attempt("POST", "/aulas/corregir/{preview_key}", "motivo=test"),
+    "confirm an operator's steps": Attempt("POST", "/aulas/corregir/pasos/{steps_key}"),
     "undo a swap": Attempt("GET", "/registro/{swap}/deshacer"),
     "undo a closure": Attempt("GET", "/registro/{closure}/deshacer"),
     "import for both faculties": Attempt(
@@ -171,6 +172,11 @@ class Scene(dict):
 
     def _preview_key(self):
         return self._key_of(Attempt("POST", "/solicitudes/{booking}/cambiar", "inscritos=13"))
+
+    def _steps_key(self):
+        """A reopening with a date beyond the term is previewed as steps."""
+        fields = f"{CORRECTION}&accion=reabrir&elegida=A-3&hasta=2027-01-31&visto={{closure}}"
+        return self._key_of(Attempt("POST", "/aulas/corregir", fields))
 
     def _import_key(self):
         return self._key_of(FOR_OWN_FACULTY["import"])

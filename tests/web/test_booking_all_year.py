@@ -229,6 +229,8 @@ def test_exam_with_a_class_is_in_the_week_of_that_class_only(site, tmp_path, vis
     assert (titles("Algebra A"), titles("Honors")) == (["Midterm", "Final"], ["Quiz", "Final"])
     after_term = book(site, "2027-01-06", titulo="Resit", clase="Algebra A")
     assert (after_term.text("h1"), after_term.text(".subtitle")) == ("Algebra A in Oak", "Resit")
+    weeks = {name: site.browse(f"/aulas/semana?grupo={name}&fecha=2027-01-06") for name in ("Algebra A", "Honors")}
+    assert [name for name, week in weeks.items() if "Resit" in week.text("main")] == ["Algebra A"]
     after_term.goto(f"/solicitudes/{after_term.find('[name=solicitud]')['value']}/liberar")
     after_term.fill("#motivo", "postponed")
     after_term.submit()

@@ -6,7 +6,7 @@ from datetime import date
 
 from ops.services.closures.steps import CorrectionStep, OpeningStep
 from ops.text.corrections import correction_times
-from ops.text.dates import date_in_words, dates_in_words
+from ops.text.dates import date_with_year_in_words, dates_in_words
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
 from projections.rooms.domain.dated_times import DatedTimes
@@ -35,7 +35,5 @@ def step_in_words(step: OpeningStep | CorrectionStep, translate: Translations) -
 
 def _days_with_years(first: date, last: date, translate: Translations) -> str:
     """Format a range with its years, so that a mistyped year is noticed."""
-    texts = [
-        translate("today.with_year", date=date_in_words(day, translate), year=str(day.year)) for day in (first, last)
-    ]
+    texts = [date_with_year_in_words(day, translate) for day in (first, last)]
     return texts[0] if first == last else translate("dates.range", first=texts[0], last=texts[1])

@@ -11,7 +11,7 @@ from ops.config.time_zone import now, today
 from ops.services.bookings.term_choice import find_term_for_days, find_year_to_open
 from ops.services.errors import InvalidInput
 from ops.services.terms.years import Year
-from ops.text.dates import date_in_words
+from ops.text.dates import date_with_year_in_words
 from ops.text.translations import Translations
 from ops.web.authentication import SignedInUser
 from ops.web.views.booking_limits import BookingLimits
@@ -141,8 +141,7 @@ class FormTermChooser:
 
 def year_in_words(year: TermCalendar, translate: Translations) -> dict[str, str]:
     """Return the values of the sentences that name a year's first and last day."""
-    days = {"first": year.first, "last": year.last}
     return {
-        name: translate("book.year.date", date=date_in_words(day, translate), year=str(day.year))
-        for name, day in days.items()
+        "first": date_with_year_in_words(year.first, translate),
+        "last": date_with_year_in_words(year.last, translate),
     }
