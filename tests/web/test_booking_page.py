@@ -495,13 +495,13 @@ def test_closing_a_room_of_two_terms_moves_the_other_terms_meetings_first(site, 
     refusal = aulario(*close, "--dir", site.cluster.directory)
     assert refusal.returncode == 1
     assert "Add --across-terms and --move" in refusal.stdout + refusal.stderr
-    assert f"Move one section of term {other}." in site.run(*close, "--across-terms")
+    assert f"Take one section of term {other} out of the rooms." in site.run(*close, "--across-terms")
 
     page = browse(f"/aulas/corregir?periodo={term}&accion=cerrar&desde=2026-11-02&hasta=2026-11-06", language="en")
     page.check(f"{term}-1")
     page.fill("Reason", "painting")
     page.submit()
-    assert page.texts("#steps li")[0] == f"Move one section of term {other}."
+    assert page.texts("#steps li")[0] == f"Take one section of term {other} out of the rooms."
     page.submit()
     assert page.text("#summary").startswith("Done.")
 

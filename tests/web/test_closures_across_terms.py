@@ -66,8 +66,8 @@ def test_closing_a_building_for_the_winter_moves_both_terms_and_opens_the_year(s
     page = preview(browse, "cerrar", ["Ash", "Elm"], **WINTER)
     assert page.texts("#steps li") == [
         "Open the calendar for August 31, 2026 to August 29, 2027, so that dates between terms can be used.",
-        "Move one section of term Fall.",
-        "Move one section of term Spring.",
+        "Take one section of term Fall out of the rooms.",
+        "Take one section of term Spring out of the rooms.",
         "Close Ash Elm: December 1, 2026 to February 12, 2027.",
     ]
     assert event_count(site) == count
@@ -108,6 +108,28 @@ def test_reopening_without_dates_ends_the_closure_but_not_a_later_one(site, brow
 
     site.run("room", "reopen", "Ash", "--reason", "not needed")
     assert book(site, "Talk", YEAR, "2027-07-02 14-15", "Ash") == "ACCEPTED"
+
+
+def test_a_class_that_two_closures_displaced_in_turn_stays_in_its_first_room(site):
+    site.run(*CLOSE_FOR_WINTER, "--move", "--yes")
+    site.run("room", "close", "Elm", "--until", "2027-02-12", "--move", "--across-terms", "--reason", "paint")
+    assert days_in(site, "Oak", "Chemistry") == CHEMISTRY_DAYS
+    for room in ("Ash", "Elm"):
+        site.run("room", "reopen", room, "--return", "--reason", "finished")
+    assert days_in(site, "Ash", "Chemistry")[:4] == CHEMISTRY_DAYS
+
+
+def test_counts_of_a_closure_and_its_reopening_agree_with_their_buttons(site, browse):
+    import_courses(site, "Spring", "Chemistry,A,30,Tu 8-10,Ash", "Physics,A,30,Tu 8-10,Elm", "Law,A,30,Tu 8-10,Oak")
+    assert browse(closure_form("cerrar", ["Oak"])).texts("legend") == ["South", "North"]
+    page = preview(browse, "cerrar", ["Ash"], **WINTER)
+    assert "One section finds no room for some or all meetings. 4 meetings lose their room." in page.text("#summary")
+    page.click("Close, and move one section")
+    page = preview(browse, "reabrir", ["Ash"], desde="2027-02-01")
+    page.click("Reopen, and move it back")
+    assert page.text("#summary") == (
+        "Done. One section got another room. One of them still has no room for other meetings."
+    )
 
 
 def test_a_closure_in_two_years_is_stored_in_both_and_reopened_in_both(site):
@@ -187,8 +209,8 @@ def test_a_refused_step_leaves_the_rooms_open_and_a_new_preview_has_the_rest(sit
     page.click("Back to the form")
     page.submit()
     assert page.texts("#steps li") == [
-        "Move one section of term Fall.",
-        "Move one section of term Spring.",
+        "Take one section of term Fall out of the rooms.",
+        "Take one section of term Spring out of the rooms.",
         "Close Ash Elm: December 1, 2026 to February 12, 2027.",
     ]
     assert "Chemistry" not in page.text("main")

@@ -127,11 +127,12 @@ class _Reopening:
         for seq in closing_seqs:
             old_placements = booking.at(seq - 1).placements
             new_placements = booking.at(seq).placements
+            returned_times = _times_back_in_earlier_rooms(booking, seq)
             for room, old_times, as_lab in old_placements:
                 lost_times = self._still_suitable_times(
                     booking, seq, room, old_times - times_in_room(new_placements, room)
                 )
-                times = self._recoverable_times(booking, seq, room, lost_times)
+                times = self._recoverable_times(booking, seq, room, lost_times) - returned_times
                 moves = []
                 for other in remaining_placements:
                     if other.as_lab == as_lab and (
@@ -219,6 +220,20 @@ class _Reopening:
     def _mark_occupied(self, room: str, times: Times) -> None:
         for part in self._correction_builder.parts_of(room):
             self._unavailable_times_by_room[part] = self._unavailable_times_by_room.get(part, NEVER) | times
+
+
+def _times_back_in_earlier_rooms(booking: Booking, seq: int) -> Times:
+    """Return when a section has since returned to a room that it had left before event `seq`.
+
+    If two closures displaced it in turn, the second reopening must not send it back to its temporary room.
+    """
+    states = booking.at(seq - 1), booking.at(seq)
+    returned_times = NEVER
+    for earlier_seq in (each for each in booking.revision_seqs if each < seq):
+        for room, times, _ in booking.at(earlier_seq - 1).placements:
+            times_at_closure = union(times_in_room(state.placements, room) for state in states)
+            returned_times |= (times & times_in_room(booking.placements, room)) - times_at_closure
+    return returned_times
 
 
 def _exchange_exam_rooms(

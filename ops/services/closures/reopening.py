@@ -56,7 +56,7 @@ def plan_reopening(
             reopenings.append(CorrectionStep(calendar, command))
         if correction.returns and (changes := moves_back_to_reopened_rooms(builder, ids, in_all_terms=True)):
             command = builder.base_command._replace(transaction_id=str(uuid4()), changes=changes)
-            returns.append(CorrectionStep(calendar, command))
+            returns.append(CorrectionStep(calendar, command, moves_back=True))
 
     steps = [*reopenings, *returns]
     has_other_days = any(day and day not in calendars[own_term] for day in (days.start, days.end))

@@ -14,7 +14,7 @@ from projections.rooms.queries.years import first_day_in_name
 
 
 def step_in_words(step: OpeningStep | CorrectionStep, translate: Translations) -> str:
-    """Describe a step as an instruction, such as `Move 12 sections of term Fall`."""
+    """Describe a step as an instruction, such as `Move 12 sections of term Fall back`."""
     if isinstance(step, OpeningStep):
         return translate("steps.open_year", dates=_days_with_years(step.calendar.first, step.calendar.last, translate))
     command = step.command
@@ -22,7 +22,8 @@ def step_in_words(step: OpeningStep | CorrectionStep, translate: Translations) -
     if command.changes:
         count = len({(change.faculty_id, change.transaction_id) for change in command.changes})
         owner = "year" if first_day_in_name(command.term) else "term"
-        sentences.append(translate(f"steps.move.{owner}", count=count, term=command.term))
+        direction = "move_back" if step.moves_back else "move_out"
+        sentences.append(translate(f"steps.{direction}.{owner}", count=count, term=command.term))
     if step.changes_closures:
         when = DatedTimes(correction_times(command, step.calendar), (), step.calendar)
         days = [occurrence.day for occurrence in when.occurrences()]

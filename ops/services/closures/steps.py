@@ -38,11 +38,15 @@ class OpeningStep(NamedTuple):
 
 
 class CorrectionStep(NamedTuple):
-    """Correct one term. A dry run adds `result`, and makes the command name every room."""
+    """Correct one term. A dry run adds `result`, and makes the command name every room.
+
+    `moves_back` means that its sections return to reopened rooms.
+    """
 
     calendar: TermCalendar
     command: CorrectPlacements
     result: DryRunResult | None = None
+    moves_back: bool = False
 
     @property
     def requests(self) -> Sequence[CorrectRequest | PlacementsRequest]:
@@ -66,7 +70,7 @@ class StepPlan(NamedTuple):
 
     def without_returns(self) -> StepPlan:
         """Return a reopening that leaves the displaced sections where they are."""
-        return self._replace(corrections=[step for step in self.corrections if step.changes_closures])
+        return self._replace(corrections=[step for step in self.corrections if not step.moves_back])
 
 
 def dry_run_steps(state: Fold, plan: StepPlan, now: Moment) -> StepPlan | Result:

@@ -75,7 +75,7 @@ def build_routes(
             room_lists=_ROOM_LISTS,
             is_published=history.is_published(term),
             is_timetable_public=config.web.public_timetable,
-            timetable_url=absolute_url(request, url_with_query(public_timetable.PATH, {"periodo": term})),
+            timetable_url=absolute_url(request, public_timetable.PATH),
             is_local=is_local_address(request),
         )
 

@@ -122,11 +122,12 @@ def outcome_sentences(
     unplaced_count = sum(bool(row.unplaced_dates) for row in rows)
     moving = sum(bool(row.new_rooms) and not row.unplaced_dates for row in rows)
     unseated = sum(section.unseated for section in sections)
-    if kind == REOPEN and rows and not is_done:
-        yield translate.translate_html("preview.may_return", count=len(rows))
+    if kind == REOPEN and rows:  # all of them move back, even those that lack a room on other dates
+        yield translate.translate_html("preview.done.moving" if is_done else "preview.may_return", count=len(rows))
     elif moving or not (unplaced_count or unseated):
         yield translate.translate_html(f"preview.{tense}.moving", count=moving)
     if unplaced_count:
-        yield translate.translate_html(f"preview.{tense}.unplaced", count=unplaced_count)
+        key = "preview.still_unplaced" if kind == REOPEN else f"preview.{tense}.unplaced"
+        yield translate.translate_html(key, count=unplaced_count)
     if unseated:
         yield translate.translate_html("preview.unseated", count=unseated)

@@ -44,6 +44,8 @@ from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.views.localization import redirect_with_refusal
 from projections.rooms.commands import UNAVAILABLE, Result
+from projections.rooms.domain.effects import BookingEffect
+from projections.rooms.domain.periods import union
 from projections.rooms.queries.years import first_day_in_name
 
 STEPS_PATH: Final = f"{PATH}/pasos"
@@ -164,7 +166,8 @@ class ClosureStepPages:
             summary=list(outcome_sentences(origin.kind, rows, sections, translate, is_done=pending.is_finished)),
             stopped=_stop_key(pending),
             failure=refusal and (translate_refusal(refusal.reason, translate) or refusal.code),
-            moving=sum(bool(row.new_rooms) for row in rows),
+            moving=sum(origin.kind == REOPEN or not row.unplaced_dates for row in rows),
+            lost_meetings=sum(map(_count_lost_meetings, sections)),
             reason=corrections[0].command.reason if corrections else "",
             reason_readers=readers,
             rejected_requests=[each for correction in corrections for each in correction.rejected_requests],
@@ -212,6 +215,14 @@ class ClosureStepPages:
                 correction.result_seq = seq
                 if seq <= self._history.seq:  # otherwise the preview stays
                     correction.sections = applied_effects(self._history, step.command, seq, today())
+
+
+def _count_lost_meetings(effect: BookingEffect) -> int:
+    """Count the meetings that leave a room and have no other."""
+    if effect.unplaced is None:
+        return 0
+    vacated_times = union(move.when.stored for move in effect.moved if move.room)
+    return len(effect.unplaced._replace(stored=effect.unplaced.stored & vacated_times).occurrences())
 
 
 def _field_prefix(index: int) -> str:

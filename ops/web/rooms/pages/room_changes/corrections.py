@@ -132,6 +132,8 @@ def build_routes(
                 problem = error.text(translate)
         buildings = group_rooms_by_building(room_map, translate)
         checked = frozenset(selected_rooms)
+        if action_name in (CLOSE, REOPEN):  # the rest of the chosen room's building is the likeliest addition
+            buildings = sorted(buildings, key=lambda each: checked.isdisjoint(view.cell.room.id for view in each.rooms))
         room_titles = [
             room_view.title
             for building in buildings
