@@ -5,13 +5,15 @@ from __future__ import annotations
 from collections.abc import Collection
 from contextlib import suppress
 from datetime import date
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple, Protocol
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.configured_machine import configured_calendars
 from ops.config.time_zone import today
 from ops.lists.times import single_date
 from ops.lists.times.time_parser import TimeParseError
+from ops.services.bookings.fields import BookingFields
+from ops.services.days import DayRange
 from ops.services.errors import InvalidInput
 from ops.services.plans import Note
 from ops.services.terms.term_dates import find_term_calendar
@@ -22,8 +24,14 @@ from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.term_order import term_containing
 from projections.rooms.queries.years import YEAR_LENGTH, open_years
 
-if TYPE_CHECKING:
-    from ops.services.bookings.book import NewBooking
+
+class DatedBooking(Protocol):
+    """The values of a new booking that decide its term."""
+
+    id: str
+    faculty: int
+    fields: BookingFields
+    days: DayRange
 
 
 class TermChoice(NamedTuple):
@@ -38,7 +46,7 @@ class TermChoice(NamedTuple):
     remedy: Note | None = None
 
 
-def choose_term(history: RequestHistory, config: ClusterConfig, booking: NewBooking, default_term: str) -> TermChoice:
+def choose_term(history: RequestHistory, config: ClusterConfig, booking: DatedBooking, default_term: str) -> TermChoice:
     """Choose the term of a program's booking. It is never a draft, unless that is the default term.
 
     A retry keeps its first term. Any other booking leaves the default term only if that would refuse its dates.
@@ -82,7 +90,7 @@ def find_year_to_open(history: RequestHistory, config: ClusterConfig, first: dat
 
 
 def _find_term_of_first_attempt(
-    history: RequestHistory, booking: NewBooking, days: tuple[date, date] | None
+    history: RequestHistory, booking: DatedBooking, days: tuple[date, date] | None
 ) -> str | None:
     """Return the term in which a booking's id was used, so that a retry gets the first result."""
     for earlier in history.bookings_with_id(booking.id, booking.faculty)[-1:]:
@@ -94,7 +102,7 @@ def _find_term_of_first_attempt(
     return None
 
 
-def _requested_days(booking: NewBooking, calendar: TermCalendar | None) -> tuple[date, date] | None:
+def _requested_days(booking: DatedBooking, calendar: TermCalendar | None) -> tuple[date, date] | None:
     """Return the first and last day that a booking's term must contain, or None if it states no valid dates.
 
     A date without a year is in `calendar` if possible, and otherwise in the next twelve months.
@@ -113,7 +121,7 @@ def _requested_days(booking: NewBooking, calendar: TermCalendar | None) -> tuple
     return (last if begins_with_term else min(today(), last)), last
 
 
-def _counts_from_term_start(booking: NewBooking) -> bool:
+def _counts_from_term_start(booking: DatedBooking) -> bool:
     """Return whether a booking's meetings depend on its term's first day, which for a year would be arbitrary."""
     return bool(booking.days.whole_term or booking.fields.weeks)
 

@@ -13,7 +13,7 @@ from nodes.rooms.configured_machine import configured_calendars
 from ops.config.catalog_file import configured_catalog
 from ops.errors import REFUSED
 from ops.services.errors import InvalidInput
-from ops.services.terms.room_names import NameConflict, RoomNames, TermRooms
+from ops.services.terms.room_names import NameConflict, RoomNames, RoomsOfTerm
 from ops.text.translations import Translations, get_translations
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.store import RequestHistory
@@ -42,7 +42,7 @@ def check_term_dates(
     elif term in history.terms:  # it is closed, which the primary reports
         return
     else:
-        rooms = TermRooms(term, configured_catalog(config), calendar or configured_calendars(config).get(term))
+        rooms = RoomsOfTerm(term, configured_catalog(config), calendar or configured_calendars(config).get(term))
     for conflict in added_conflicts(names, names.with_terms(rooms), [term]):
         raise TwoRoomNames(conflict)
 
@@ -88,7 +88,7 @@ def conflict_in_words(conflict: NameConflict, translate: Translations) -> str:
     return f"{text} {translate('room_names.more', count=len(others), pairs=', '.join(pairs))}"
 
 
-def term_in_words(term: TermRooms, translate: Translations) -> str:
+def term_in_words(term: RoomsOfTerm, translate: Translations) -> str:
     """Name a term within a sentence. A year is named by its dates."""
     if term.is_year and term.calendar is not None:
         return translate("room_names.year", first=term.calendar.first, last=term.calendar.last)

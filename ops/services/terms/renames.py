@@ -19,7 +19,7 @@ from ops.services.terms.room_names import (
     NameMatch,
     Rename,
     RoomNames,
-    TermRooms,
+    RoomsOfTerm,
     find_evident_renames,
     parts_in_name,
     rooms_by_name,
@@ -35,7 +35,7 @@ from projections.rooms.history.store import RequestHistory
 class RenameStep(NamedTuple):
     """Another term with its rooms renamed, and the old and new name of each."""
 
-    term: TermRooms
+    term: RoomsOfTerm
     renamed: Mapping[str, str]
 
     @property
@@ -60,7 +60,7 @@ class RoomListChange:
         names = RoomNames.of(history)
         # A closed term gets no dates here, so that the primary reports its refusal.
         first_dates = None if rooms.term in history.terms else configured_calendars(config).get(rooms.term)
-        self._old_term = names.terms.get(rooms.term, TermRooms(rooms.term, rooms.catalog, first_dates))
+        self._old_term = names.terms.get(rooms.term, RoomsOfTerm(rooms.term, rooms.catalog, first_dates))
         self._term = self._old_term._replace(catalog=rooms.catalog)
         self._before = names.with_renames(self._find_renames(names))
         self._after = self._before.with_terms(self._term)

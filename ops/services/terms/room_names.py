@@ -26,7 +26,7 @@ _NUMBERS: Final = re.compile(r"\d+")
 _WORDS: Final = re.compile(r"[^\W_]+")
 
 
-class TermRooms(NamedTuple):
+class RoomsOfTerm(NamedTuple):
     """An open term's rooms and dates, as they are or as a change would leave them."""
 
     name: str
@@ -34,7 +34,7 @@ class TermRooms(NamedTuple):
     calendar: TermCalendar | None
     is_year: bool = False
 
-    def overlaps(self, other: TermRooms) -> bool:
+    def overlaps(self, other: RoomsOfTerm) -> bool:
         if self.name == other.name or self.calendar is None or other.calendar is None:
             return False
         return self.calendar.overlaps(other.calendar)
@@ -51,8 +51,8 @@ class NameMatch(NamedTuple):
 class NameConflict(NamedTuple):
     """The rooms that two terms name differently."""
 
-    term: TermRooms
-    other_term: TermRooms
+    term: RoomsOfTerm
+    other_term: RoomsOfTerm
     matches: Sequence[NameMatch]
 
 
@@ -65,7 +65,7 @@ class Rename(NamedTuple):
 class RoomNames:
     """The room lists of the open terms, and the renames of all terms, oldest first."""
 
-    terms: Mapping[str, TermRooms] = field(default_factory=dict)
+    terms: Mapping[str, RoomsOfTerm] = field(default_factory=dict)
     renames: tuple[Rename, ...] = ()
 
     @staticmethod
@@ -75,20 +75,20 @@ class RoomNames:
         for name, term in list(history.terms.items()):  # a copy, because another thread may apply an event
             logged_renames += _logged_renames(term)
             if term.closed_seq is None:
-                terms[name] = TermRooms(name, term.catalog, term.calendar_at(history.seq), is_year(history, name))
+                terms[name] = RoomsOfTerm(name, term.catalog, term.calendar_at(history.seq), is_year(history, name))
         logged_renames.sort(key=lambda entry: entry[0])
         return RoomNames(terms, tuple(rename for _, rename in logged_renames))
 
-    def with_terms(self, *terms: TermRooms) -> RoomNames:
+    def with_terms(self, *terms: RoomsOfTerm) -> RoomNames:
         return replace(self, terms={**self.terms, **{term.name: term for term in terms}})
 
     def with_renames(self, renames: Iterable[Rename]) -> RoomNames:
         return replace(self, renames=(*self.renames, *renames))
 
-    def overlapping(self, term: TermRooms) -> list[TermRooms]:
+    def overlapping(self, term: RoomsOfTerm) -> list[RoomsOfTerm]:
         return [other for other in self.terms.values() if other.overlaps(term)]
 
-    def linked(self, term: TermRooms) -> list[TermRooms]:
+    def linked(self, term: RoomsOfTerm) -> list[RoomsOfTerm]:
         """Return the terms that overlap a term, directly or through others, as Fall and Spring do through a year."""
         found = [term]
         for each in found:  # the list grows until no term is added
