@@ -24,7 +24,7 @@ def room_file(rooms):
 
 
 class Registrar:
-    """Gives each test its own terms. A closed term's renames still count, so tests must also use their own rooms."""
+    """Open separate terms for each test. A closed term's renames still count, so tests also need their own rooms."""
 
     def __init__(self, site, directory):
         self.site = site

@@ -133,7 +133,7 @@ def resolve_term(read_history: ReadHistory, config: ClusterConfig, booking: NewB
 
     term, year, remedy = choose_term(history, config, booking, default_term)
     if year is not None:
-        # Any other mistake comes first, so that nobody opens a year for a booking that then fails.
+        # Report other errors first, so that no year is opened for a booking that then fails.
         _build_requirements(booking.fields, booking.days, lambda: year.calendar)
         remedy = Note("booking_terms.not_open", {"first": year.calendar.first, "last": year.calendar.last})
     if remedy is not None:

@@ -127,7 +127,7 @@ class BlockBuilder:
     """Build the blocks of one page.
 
     `attendee_count` and `features` are passed on to the booking form. Meetings that contain the text `search_text` are
-    marked. `links_name_dates` is false if the reader chose no term or date, and so may save a link for good.
+    marked. `links_name_dates` is false if the reader chose no term or date, so that a saved link stays current.
     """
 
     schedule: DatedSchedule

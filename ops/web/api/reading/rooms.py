@@ -107,7 +107,7 @@ def _default_term(call: Call, parameters: RoomQuery) -> str:
     hidden_terms = terms_being_prepared(api.history) if call.is_visitor else set()
     if parameters.free_for is None:
         return api.room_maps.term_for_times(parameters.free_at or "", api.room_maps.default_term, hidden_terms)
-    # With `free_at`, the term also gives weekly times their dates, so a year must not stand in for it.
+    # With `free_at`, the term also gives weekly times their dates, so a year must not replace it.
     for term_name in api.room_maps.terms_for_date(time_zone.today(), with_years=parameters.free_at is None):
         if term_name in hidden_terms:
             continue

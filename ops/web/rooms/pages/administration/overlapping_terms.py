@@ -28,7 +28,7 @@ from projections.rooms.history.store import RequestHistory
 
 
 class OtherTermsPreview(NamedTuple):
-    """What a room list means for the overlapping terms. With a `problem`, renaming in all terms would not help."""
+    """The effects of a room list on overlapping terms. With a `problem`, renaming in all terms would not help."""
 
     conflicts: Sequence[str] = ()
     steps: Sequence[str] = ()
