@@ -127,7 +127,9 @@ def test_calls_end_at_the_timeout(token, start_relay):
         relay.shutdown()  # it still accepts connections
         with pytest.raises(aulario.UnknownOutcome, match="no response"):
             client.book("Art", faculty=1)
-        relay.server_close()
+        # If it were closed, a child process could keep it open, or another test could listen on its port.
+        relay.socket.shutdown(socket.SHUT_RDWR)
+        relay.socket.bind(relay.server_address)
         for call in (lambda: client.book("Art", faculty=1), lambda: next(client.events(follow=True))):
             with pytest.raises(aulario.Unavailable, match="could not connect"):
                 call()

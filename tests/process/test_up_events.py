@@ -119,7 +119,8 @@ def test_outage_of_all_servers_is_reported_with_its_true_length(tmp_path):
     [
         (["--servers", "3"], "lost: .* new events"),
         (["--engine"], "server a is down or not in sync with the log in NATS"),
-        (["--chat", "--guests"], "chat: second copy lost"),
+        # If the chat's start competes with other tests, its backup can lag and be dropped just before the kill.
+        pytest.param(["--chat", "--guests"], "chat: second copy lost", marks=pytest.mark.timing),
     ],
     ids=["three servers", "engine", "chat"],
 )
