@@ -27,7 +27,7 @@ from nodes.transport.encoding import Encoding
 from projections.chat.group_membership import CreateGroup, DestroyGroup
 from tests.process.running_chat import RunningChat, party, running_chat, until
 from tests.process.running_cluster import metrics
-from tests.unit.chat.group_log import log_with_users
+from tests.unit.nodes.chat.group_log import log_with_users
 from tests.waiting import WITHIN_S
 
 

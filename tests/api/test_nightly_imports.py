@@ -13,7 +13,7 @@ import aulario
 from tests.api.writing import Writer, open_term
 from tests.api.writing import writer as writer
 from tests.process.running_cluster import aulario as run_aulario
-from tests.unit.imports.files import workbook
+from tests.unit.ops.lists.files import workbook
 
 ROOMS = "Room,Type,Seats\nA-1,classroom,30\nA-2,classroom,40\nA-3,classroom,60\nL-1,lab,40\n"
 FRONT_ENDS = ("api", "directory", "url")

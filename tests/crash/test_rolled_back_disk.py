@@ -19,7 +19,7 @@ from es.replication.replica import Replica
 from es.replication.timing import Timing
 from es.testing.example_ledger import Credit, Ledger
 from tests.crash.damage import META_PAGES, PAGE_BYTES
-from tests.unit.replication.driver import CLUSTER, A, B, Driver
+from tests.unit.es.replication.driver import CLUSTER, A, B, Driver
 
 
 @pytest.fixture

@@ -68,7 +68,9 @@ def headings(page: Path) -> set[str]:
 
 
 def test_every_documented_replication_rule_has_a_test_named_after_it() -> None:
-    sources = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "tests/unit/replication").glob("test_*.py"))
+    sources = "".join(
+        path.read_text(encoding="utf-8") for path in (ROOT / "tests/unit/es/replication").glob("test_*.py")
+    )
     rules = re.findall(r"^### (R\d+b?) ", REPLICATION, re.MULTILINE)
     assert len(rules) == 21
     for rule in rules:

@@ -18,7 +18,7 @@ from es.replication.replica import Replica
 from es.replication.role_transitions import Role
 from es.replication.witness import SaveRegister, SendReply, Witness
 from es.testing.example_ledger import Credit, Credited, Ledger
-from tests.unit.replication.driver import BOOT_US, CLUSTER, TIMING, WALL_US, A, register
+from tests.unit.es.replication.driver import BOOT_US, CLUSTER, TIMING, WALL_US, A, register
 
 
 def drain(queue: deque[Any]) -> Iterator[Any]:

@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 
-from tests.unit.imports.kept_tables import TableRegistrar
+from tests.unit.ops.lists.kept_tables import TableRegistrar
 
 pytestmark = pytest.mark.slow
 

@@ -19,7 +19,7 @@ from nodes.process.loop import drain
 from nodes.transport import sockets
 from nodes.transport.curve import OPEN
 from nodes.transport.sockets import UNREAD_MAX
-from tests.unit.transport.zmtp import connect, frame, ping, reset
+from tests.unit.nodes.transport.zmtp import connect, frame, ping, reset
 from tests.waiting import WITHIN_S
 
 

@@ -11,7 +11,7 @@ from playwright.sync_api import expect
 from python_calamine import CalamineWorkbook
 
 from ops.lists.rooms import read_rooms
-from tests.unit.imports.files import workbook
+from tests.unit.ops.lists.files import workbook
 from tests.web.client import Upload
 from tests.web.site import Site, Visitor
 

@@ -13,7 +13,7 @@ import pytest
 
 from es.log.directory_lock import LOCK_FILE, DirectoryLock, is_unlocked, lock_holder_pid
 
-ROOT = Path(__file__).parents[3]
+ROOT = Path(__file__).parents[4]
 LOCKING_SCRIPT = (
     "import sys; from pathlib import Path; from es.log.directory_lock import DirectoryLock; "
     "lock = DirectoryLock(Path(sys.argv[1])); print(flush=True); input()"

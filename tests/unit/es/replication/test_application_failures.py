@@ -17,7 +17,7 @@ from es.machine import Accepted, Event, ReadResult, Refused, UnknownEvent
 from es.replication.effects import BUSY, ApplicationFailed, Halt, Refusal
 from es.replication.fold import Fold
 from es.replication.role_transitions import Role
-from tests.unit.replication.driver import Driver, answers_by_waiter
+from tests.unit.es.replication.driver import Driver, answers_by_waiter
 
 FAILED = Refusal("FAILED")
 

@@ -17,7 +17,7 @@ from es.replication.digests import (
 )
 from es.replication.messages import Beacon, Frame, StateDigest
 from es.testing.example_ledger import Credit, Ledger
-from tests.unit.replication.driver import CLUSTER, WALL_US, A, B, Driver, register
+from tests.unit.es.replication.driver import CLUSTER, WALL_US, A, B, Driver, register
 
 SECOND_US = 1_000_000
 

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from es.limits import DUE_EVENTS_PER_BATCH
 from es.machine import Event
 from es.testing.example_ledger import Credit, Ledger
-from tests.unit.replication.driver import Driver
+from tests.unit.es.replication.driver import Driver
 
 BACKLOG = 3 * DUE_EVENTS_PER_BATCH
 

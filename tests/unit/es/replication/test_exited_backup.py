@@ -6,7 +6,7 @@ import pytest
 
 from es.replication.messages import Member
 from es.testing.example_ledger import Credit, ReadTotal
-from tests.unit.replication.driver import A, B, Driver
+from tests.unit.es.replication.driver import A, B, Driver
 
 C = Member("c", "c1")
 

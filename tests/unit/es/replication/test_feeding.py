@@ -5,7 +5,7 @@ from __future__ import annotations
 from es.replication.effects import Committed
 from es.replication.messages import Batches
 from es.testing.example_ledger import Credit
-from tests.unit.replication.driver import CLUSTER, B, Driver
+from tests.unit.es.replication.driver import CLUSTER, B, Driver
 
 
 def committed_seqs(driver: Driver) -> list[int]:

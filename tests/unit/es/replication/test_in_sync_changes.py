@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from es.replication.in_sync_set import InSyncChanges
-from tests.unit.replication.driver import TIMING, A, B
-from tests.unit.replication.test_progress import LATE_US, START_US, C, Primary
+from tests.unit.es.replication.driver import TIMING, A, B
+from tests.unit.es.replication.test_progress import LATE_US, START_US, C, Primary
 
 
 def start(**options):

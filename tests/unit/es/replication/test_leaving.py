@@ -9,7 +9,7 @@ from es.replication.messages import Ack, CompareAndSwap, Granted, Heartbeat, Lea
 from es.replication.role_transitions import Role
 from es.replication.witness_replies import OUTSTANDING_MAX
 from es.testing.example_ledger import Credit, ReadTotal
-from tests.unit.replication.driver import CLUSTER, TIMING, A, B, Driver, refusal_code
+from tests.unit.es.replication.driver import CLUSTER, TIMING, A, B, Driver, refusal_code
 
 
 def primary_in_sync() -> Driver:

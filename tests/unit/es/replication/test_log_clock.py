@@ -18,7 +18,7 @@ from es.testing.example_ledger import Credit, Ledger
 from projections.rooms.commands import Reserve
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
-from tests.unit.replication.driver import CLUSTER, TIMING, A, B, Driver, register
+from tests.unit.es.replication.driver import CLUSTER, TIMING, A, B, Driver, register
 from tests.unit.rooms.ruled_campus import RuledCampus
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from es.replication.messages import CompareAndSwap, Leaving, Member, Registered, sorted_members
 from es.replication.witness import Witness
 from es.testing.example_ledger import Credit
-from tests.unit.replication.driver import CLUSTER, TIMING, A, B, Driver, refusal_code, register
+from tests.unit.es.replication.driver import CLUSTER, TIMING, A, B, Driver, refusal_code, register
 
 
 def new_primary(in_sync=(A, B), min_copies=2):

@@ -15,7 +15,7 @@ from es.replication.data_node import DataNode
 from es.replication.messages import BeaconAck, Member
 from es.replication.progress import InFlightBatch, ProgressTracker
 from es.testing.example_ledger import Ledger
-from tests.unit.replication.driver import CLUSTER, TIMING, A, B, register
+from tests.unit.es.replication.driver import CLUSTER, TIMING, A, B, register
 
 C, NEW_B = Member("c", "c1"), Member("b", "b2")
 START_US = 1_000_000

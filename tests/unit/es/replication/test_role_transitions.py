@@ -12,7 +12,7 @@ from es.replication.effects import Halt
 from es.replication.messages import Beacon, Frame, Granted, Registered
 from es.replication.role_transitions import TRANSITIONS, Role
 from es.testing.example_ledger import Ledger
-from tests.unit.replication.driver import CLUSTER, TIMING, A, B, Driver, register
+from tests.unit.es.replication.driver import CLUSTER, TIMING, A, B, Driver, register
 
 
 class ForgetfulLedger(Ledger):

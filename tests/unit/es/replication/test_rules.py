@@ -30,7 +30,7 @@ from es.replication.messages import (
 )
 from es.replication.role_transitions import Role
 from es.testing.example_ledger import Credit, Credited, Ledger, ReadTotal
-from tests.unit.replication.driver import (
+from tests.unit.es.replication.driver import (
     CLUSTER,
     TIMING,
     WALL_US,

@@ -18,7 +18,7 @@ from es.replication.messages import (
 from es.replication.stuck_primary import TAKEOVERS_MAX
 from es.replication.witness import SendReply, Witness
 from es.testing.example_ledger import Credit, Ledger, ReadTotal
-from tests.unit.replication.driver import CLUSTER, TIMING, A, B, Driver, register
+from tests.unit.es.replication.driver import CLUSTER, TIMING, A, B, Driver, register
 
 C = Member("c", "c1")
 STEP_MS = 250

@@ -31,7 +31,7 @@ from es.replication.messages import (
 from es.replication.primary import DISKS_HEARD_MAX, MEMBERS_HEARD_MAX
 from es.replication.role_transitions import Role
 from es.testing.example_ledger import Credit, Credited, ReadTotal
-from tests.unit.replication.driver import CLUSTER, TIMING, A, B, Driver, answers_by_waiter, register
+from tests.unit.es.replication.driver import CLUSTER, TIMING, A, B, Driver, answers_by_waiter, register
 
 MAX_NUMBER = NUMBER_END - 1
 """The highest valid epoch or sequence number."""

@@ -25,7 +25,7 @@ from projections.chat.group_membership import (
     RegistryCommand,
     Request,
 )
-from tests.unit.chat.group_log import batch_of
+from tests.unit.nodes.chat.group_log import batch_of
 
 
 def execute(machine: GroupRegistry, request: Request) -> RegistryAnswer:

@@ -17,7 +17,7 @@ from nodes.keys.principals import Principal
 from nodes.transport.encoding import Encoding, parse
 from projections.chat.events import GroupCreated, GroupDestroyed, Joined, Left, UserDestroyed
 from projections.chat.group_membership import GroupRegistry
-from tests.unit.chat.group_log import batch_of, log_with_users
+from tests.unit.nodes.chat.group_log import batch_of, log_with_users
 
 ANA, LUIS, EVA = Principal("user", "ana"), Principal("user", "luis"), Principal("censor", "eva")
 USER_GROUPS = {"ana": ["one", "two"], "luis": ["one", "two"]}

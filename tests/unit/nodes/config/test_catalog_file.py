@@ -12,7 +12,7 @@ import pytest
 from nodes.config.file import load
 from ops.config.catalog_file import cell_format_note, create_configured_machine, format_catalog_csv, load_catalog
 from ops.lists.rooms import read_rooms
-from tests.unit.imports.files import workbook
+from tests.unit.ops.lists.files import workbook
 
 ROWS = "id,kind,building,seats\nB01-C01,classroom,B01,40\nB01-L01,lab,B01,20\n"
 

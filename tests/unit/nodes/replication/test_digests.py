@@ -23,7 +23,7 @@ from es.testing.example_ledger import Credit, Ledger
 from nodes.replication.digests import hashing_process
 from nodes.replication.digests.manager import NO_DIGEST, RESEND_US, RESTART_US, DigestManager
 from tests.process.running_cluster import wait_for
-from tests.unit.replication.driver import CLUSTER, B, Driver, register
+from tests.unit.es.replication.driver import CLUSTER, B, Driver, register
 from tests.waiting import WITHIN_S
 
 

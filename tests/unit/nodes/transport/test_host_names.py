@@ -152,7 +152,7 @@ def test_host_names(scenario, tmp_path):
         (tmp_path / name).write_text(text)
     mounts = [f'mount --bind "$0/{name}" /etc/{name}' for name in files]
     script = " && ".join(["ip link set lo up", *mounts, 'exec "$@"'])
-    python = sys.executable, "-m", "tests.unit.transport.test_host_names", scenario.__name__, tmp_path
+    python = sys.executable, "-m", "tests.unit.nodes.transport.test_host_names", scenario.__name__, tmp_path
     command = ["unshare", "--net", "--mount", "sh", "-c", script, tmp_path, *python]
     subprocess.run(command, cwd=REPOSITORY, timeout=WITHIN_S, check=True)
 

@@ -7,7 +7,7 @@ from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.list_options import ListOptions
 from ops.lists.requests import read_list
 from ops.lists.rooms import read_rooms
-from tests.unit.imports.files import workbook
+from tests.unit.ops.lists.files import workbook
 
 
 def courses(data, *roles):

@@ -10,7 +10,7 @@ from ops.commands.rooms.options.import_files import print_warnings
 from ops.lists.answers.meanings import Answers, ValueMeaning, parse_value_option
 from ops.lists.rooms import read_rooms
 from projections.rooms.directory.events import FormatLevelRaised
-from tests.unit.imports.kept_tables import TableRegistrar, with_column
+from tests.unit.ops.lists.kept_tables import TableRegistrar, with_column
 
 PLAIN = "Course,Section,Hours\nArt,A,Mo 8-9\nLaw,A,Mo 8-9\n"
 NAMED = "Nombre,Course,Section,Hours\nAna,Art,A,Mo 8-9\nEva,Law,A,Mo 8-9\n"

@@ -9,8 +9,8 @@ import pytest
 from ops.lists.answers.meanings import Answers
 from ops.lists.files.diagnostics import InvalidImportFile
 from projections.rooms.domain.term_calendar import TermCalendar
-from tests.unit.imports.files import workbook
-from tests.unit.imports.reading import days, errors, in_weeks, read
+from tests.unit.ops.lists.files import workbook
+from tests.unit.ops.lists.reading import days, errors, in_weeks, read
 
 FALL_2026 = TermCalendar(date(2026, 9, 7), date(2026, 12, 18))
 

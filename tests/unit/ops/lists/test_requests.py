@@ -12,7 +12,7 @@ from ops.lists.list_options import ListOptions
 from ops.lists.requests import RequestImport, read_list
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.planning.preview import ImportedRequest
-from tests.unit.imports.files import workbook
+from tests.unit.ops.lists.files import workbook
 
 FACULTIES = {1: "Ingeniería", 2: "Artes"}
 HEADER = "Facultad;Código;Asignatura;Nº de aulas;Laboratorios;Estudiantes;Requiere;Prefiere"

@@ -18,7 +18,7 @@ from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.rooms import RoomImport, read_rooms
 from projections.rooms.domain.catalog import Catalog, CatalogInvalid, Room, parse_rooms
 from projections.rooms.domain.name_matching import normalize_name
-from tests.unit.imports.files import open_document, workbook
+from tests.unit.ops.lists.files import open_document, workbook
 
 ROWS = [
     ["Código", "Tipo", "Edificio", "Capacidad"],

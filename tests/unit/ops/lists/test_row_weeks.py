@@ -10,7 +10,7 @@ import pytest
 from ops.lists.answers.meanings import Answers, ValueMeaning
 from ops.lists.files.diagnostics import InvalidImportFile
 from projections.rooms.domain.term_calendar import Break, TermCalendar
-from tests.unit.imports.reading import FALL, WINTER, days, errors, in_weeks, notes, read
+from tests.unit.ops.lists.reading import FALL, WINTER, days, errors, in_weeks, notes, read
 
 RANGED = "Course;Section;Hours;Start Date;End Date;Weeks\n"
 WEEKLY = "Course;Section;Hours;Weeks\n"

@@ -12,7 +12,7 @@ from ops.lists.list_options import ListOptions
 from ops.lists.requests import RequestImport, read_list
 from projections.rooms.domain.meeting_times import hour_texts, week_texts
 from projections.rooms.domain.requirements import ANY
-from tests.unit.imports.files import workbook
+from tests.unit.ops.lists.files import workbook
 
 
 def read(text: str, **options: Any) -> RequestImport:

@@ -18,7 +18,7 @@ from ops.lists.files.tables import read_candidate_tables
 from ops.lists.files.workbook import TABLE_ROWS_MAX
 from ops.lists.files.xlsx_truncation import truncate_sheets
 from ops.lists.rooms import read_rooms
-from tests.unit.imports.files import workbook
+from tests.unit.ops.lists.files import workbook
 
 pytestmark = pytest.mark.slow
 

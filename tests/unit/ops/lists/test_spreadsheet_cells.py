@@ -16,8 +16,8 @@ from ops.lists.rooms import read_rooms
 from ops.text.output_formats import write_csv
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import week_texts
-from tests.unit.imports.files import open_document, workbook
-from tests.unit.imports.test_sections import read, sections
+from tests.unit.ops.lists.files import open_document, workbook
+from tests.unit.ops.lists.test_sections import read, sections
 
 
 def read_file(data, **options):

@@ -11,7 +11,7 @@ from ops.lists.list_options import ListOptions
 from ops.lists.requests import read_list
 from ops.lists.times.calendar_names import load_all_languages
 from projections.rooms.domain.meeting_times import format_hours_compactly
-from tests.unit.imports.files import workbook
+from tests.unit.ops.lists.files import workbook
 from tests.unit.rooms.planning.campus import TERM
 from tests.unit.rooms.planning.registrar import Registrar
 

@@ -10,7 +10,7 @@ from projections.rooms.directory.format_levels import TABLES_LEVEL
 from projections.rooms.domain.requirements import EVENTS_PROGRAM
 from projections.rooms.queries.pending_decisions import open_denials
 from projections.rooms.queries.timetable import program_requests, programs_in
-from tests.unit.ops.erasure.campus import ErasureCampus
+from tests.unit.ops.services.erasure.campus import ErasureCampus
 from tests.unit.rooms.ruled_campus import NEXT_WEEK, OPERATOR, TERM, RuledCampus, on
 
 

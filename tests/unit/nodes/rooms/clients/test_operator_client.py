@@ -24,7 +24,7 @@ from nodes.transport import authorization, sockets
 from nodes.transport.curve import OPEN, CurveSecurity
 from nodes.transport.encoding import Encoding
 from nodes.transport.sockets import Context
-from tests.unit.transport.guarded_listener import GuardedListener
+from tests.unit.nodes.transport.guarded_listener import GuardedListener
 
 pytestmark = pytest.mark.slow
 

@@ -13,7 +13,7 @@ from projections.rooms.commands import Release
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.history.store import RequestHistory
-from tests.unit.ops.rooms.test_calendars import displayed_meetings, events_of
+from tests.unit.ops.commands.rooms.test_calendars import displayed_meetings, events_of
 from tests.unit.rooms import ruled_campus
 from tests.unit.rooms.decisions import test_dated_bookings
 from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, OPERATOR, TERM, TODAY, Campus, on

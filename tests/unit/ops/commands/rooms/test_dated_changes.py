@@ -17,7 +17,7 @@ from ops.text.placements import amendments_in_words
 from projections.rooms.commands import CorrectPlacements, Release, SetTermDates
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.queries.effects import current_booking
-from tests.unit.ops.rooms.test_corrections import EN, ES, tried
+from tests.unit.ops.commands.rooms.test_corrections import EN, ES, tried
 from tests.unit.rooms.decisions.test_dates import ANA, FALL, MO_WE, TERM, Campus, october
 
 TODAY = october(13)

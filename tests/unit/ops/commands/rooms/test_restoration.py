@@ -12,7 +12,7 @@ from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import DirectoryActivated
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.history.store import RequestHistory
-from tests.unit.ops.rooms.test_meeting_changes import (
+from tests.unit.ops.commands.rooms.test_meeting_changes import (
     LISTED,
     SERIES,
     TWICE_A_DAY,

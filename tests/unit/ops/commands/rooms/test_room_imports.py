@@ -24,8 +24,8 @@ from projections.rooms.domain.catalog import Room, default_catalog
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
-from tests.unit.imports.files import workbook
 from tests.unit.ops.command import aulario, json_lines
+from tests.unit.ops.lists.files import workbook
 from tests.unit.rooms.driver import Driver
 from tests.waiting import WITHIN_S
 

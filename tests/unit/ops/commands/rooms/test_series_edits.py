@@ -14,8 +14,17 @@ from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import DirectoryActivated
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.term_calendar import Occurrence
-from tests.unit.ops.rooms.test_corrections import EN, tried
-from tests.unit.ops.rooms.test_dated_changes import ALGEBRA, FROM_TODAY, TODAY, amend, apply, booking, on, release
+from tests.unit.ops.commands.rooms.test_corrections import EN, tried
+from tests.unit.ops.commands.rooms.test_dated_changes import (
+    ALGEBRA,
+    FROM_TODAY,
+    TODAY,
+    amend,
+    apply,
+    booking,
+    on,
+    release,
+)
 from tests.unit.rooms.decisions.test_dates import ANA, FALL, MO_WE, Campus, october
 
 TU_TH = parse_meeting_times(["TU 08:00-10:00", "TH 08:00-10:00"])

@@ -24,7 +24,7 @@ from ops.web.actions.import_archive import FileStore, ImportFile
 from projections.rooms.commands import Amendment, Release
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
-from tests.unit.imports.files import open_document, workbook
+from tests.unit.ops.lists.files import open_document, workbook
 from tests.unit.rooms.decisions.test_dates import ANA, FALL, MO_WE, TERM, TWO_WEEKS, Campus
 from tests.unit.rooms.planning.registrar import Registrar
 

@@ -5,8 +5,8 @@ import pytest
 from ops.errors import OperationError
 from ops.services.erasure.order import plan_erasures
 from ops.services.erasure.people_file import read_people
-from tests.unit.imports.files import workbook
-from tests.unit.ops.erasure.campus import ANA, JUANA, ErasureCampus
+from tests.unit.ops.lists.files import workbook
+from tests.unit.ops.services.erasure.campus import ANA, JUANA, ErasureCampus
 
 
 def read(tmp_path, text, encoding="utf-8"):

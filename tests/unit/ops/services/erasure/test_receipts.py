@@ -16,8 +16,8 @@ from projections.rooms.audit.checker import (
 from projections.rooms.commands import Change, CloseTerm
 from projections.rooms.directory.erasure import find_erasure_orders
 from tests.unit.ops.command import aulario
-from tests.unit.ops.erasure.campus import JUANA, campus_with_ana
 from tests.unit.ops.log.test_replay_command import store
+from tests.unit.ops.services.erasure.campus import JUANA, campus_with_ana
 from tests.unit.rooms.audit.test_checker import receipt
 from tests.unit.rooms.ruled_campus import OPERATOR, TERM, weekly
 

@@ -30,7 +30,7 @@ from projections.rooms.replay import VerifiedReplay
 from projections.rooms.upcast import record_of
 from tests.replay.generated_history import GeneratedHistory
 from tests.replay.kept_logs import event_digest, full_history, open_stored_log, stored_log_names
-from tests.unit.ops.erasure.campus import ANA, JUANA, NAMES, NOTE, ErasureCampus, campus_with_ana, imported
+from tests.unit.ops.services.erasure.campus import ANA, JUANA, NAMES, NOTE, ErasureCampus, campus_with_ana, imported
 from tests.unit.rooms.directory.office import grant, hash_of, holder_of
 from tests.unit.rooms.ruled_campus import NEXT_WEEK, OPERATOR, TERM, on, weekly
 

@@ -21,7 +21,7 @@ from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.term_rules import EVERYONE, FACULTY_ROLE, REQUESTER_ROLE, TermRules
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.availability import Availability
-from tests.unit.ops.rooms.test_meeting_changes import select
+from tests.unit.ops.commands.rooms.test_meeting_changes import select
 from tests.unit.ops.web.test_dated_views import Site, set_clock  # noqa: F401 - an automatic fixture
 from tests.unit.rooms.decisions.test_dated_bookings import OPERATOR, TERM, TODAY, Campus, on
 

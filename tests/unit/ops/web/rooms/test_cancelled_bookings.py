@@ -10,7 +10,7 @@ from projections.rooms.history.export import EventExporter
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import AllocationHistory
 from projections.rooms.queries.allocations_from_export import AllocationsFromExport
-from tests.unit.ops.rooms.test_meeting_changes import select
+from tests.unit.ops.commands.rooms.test_meeting_changes import select
 from tests.unit.ops.web.test_dated_views import Site, set_clock  # noqa: F401 - an automatic fixture
 from tests.unit.rooms.decisions.test_dated_bookings import OPERATOR, TERM, Campus
 
