@@ -50,3 +50,9 @@ class Browser:
         created = self.post(LINKS, nombre=name, rol=role, facultad=faculty)
         [code] = re.findall(rf'value="{self._api.url}/entrar#([\w-]+)"', created.content.decode())
         return Browser(self._api, code=code)
+
+
+def new_link(browser, name, role="lector", faculty=""):
+    return re.search(
+        r"/entrar#([\w-]+)", browser.post(LINKS, nombre=name, rol=role, facultad=faculty).content.decode()
+    )[1]

@@ -26,6 +26,13 @@ from tests.process import running_cluster
 from tests.web.site import Site
 
 ADMIN = str(OPERATOR)
+WRONG_ARGUMENTS = [
+    ("program", ""), ("program", None), ("program", "\ud800"), ("faculty", "1"), ("faculty", True), ("faculty", 99),
+    ("when", "someday"), ("when", ""), ("when", "TBA"), ("when", "Oct 14 10-12"), ("seats", 0), ("seats", float("nan")),
+    ("seats", object()), ("id", ""), ("id", 7), ("needs", "projector"), ("prefers", [""]), ("classrooms", 0),
+    ("labs", -1), ("details", {"a": 1}), ("details", {"": "x"}), ("weeks", "odd"), ("first", "soon"),
+    ("first", date(2050, 1, 1)), ("term", "x" * 999),
+]  # fmt: skip
 
 
 class FrontEnd:

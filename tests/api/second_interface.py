@@ -6,6 +6,8 @@ from copy import copy
 
 import pytest
 
+from nodes.config.web_interfaces import WebInterfaceConfig
+from ops.cluster.status_polling import fetch_status
 from ops.config.web_address import local_web_interface
 from ops.lab.scratch_directory import find_free_base_port
 from ops.web.live.log_follower import LogFollower
@@ -41,3 +43,16 @@ def second_interface_behind():
             yield
         finally:
             is_paused = False
+
+
+@contextmanager
+def second_writer(writer, config=None):
+    """Run server b's web interface, and yield a writer that uses it and the interface's addresses."""
+    api, port = writer.api, find_free_base_port(2)
+    interface = WebInterfaceConfig("b", f"http://127.0.0.1:{port + 1}", port, None, is_required=True)
+    other = copy(writer)
+    other.api = copy(api)
+    other.api.port, other.api.url = port, interface.url
+    with web_server(api.directory, config or api.cluster.config, interface):
+        wait_for(lambda: (fetch_status(interface.http) or {}).get("ready"), "a ready interface")
+        yield other, interface

@@ -11,9 +11,8 @@ import pytest
 from ops.web import process
 from ops.web.live import log_follower, primary_link
 from ops.web.live.log_follower import LogFollower
-from tests.api.browser import Browser
+from tests.api.browser import Browser, new_link
 from tests.api.second_interface import second_interface_behind
-from tests.api.test_shared_grants import new_link
 from tests.process.running_cluster import wait_for
 from tests.waiting import WITHIN_S
 from tests.web.client import Client

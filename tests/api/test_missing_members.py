@@ -5,22 +5,12 @@ from unittest.mock import ANY
 import pytest
 
 import aulario
+from tests.api.writing import ART, RELEASE, booked_classes, coordinator_token
 from tests.api.writing import writer as writer
 
 BOTANY = {"faculty": 1, "program": "Botany", "seats": 10, "hours": "Mo 8-10", "cross_list": "X1"}
 ECOLOGY = BOTANY | {"program": "Ecology"}
 ZOOLOGY = BOTANY | {"faculty": 2, "program": "Zoology"}
-ART = {"faculty": 1, "program": "Art", "seats": 10, "hours": "Tu 8-10"}
-RELEASE = "?release_missing=true"
-
-
-def booked_classes(writer):
-    bookings = writer.api.rows("allocations", "--term", writer.term)
-    return sorted([booking["display_name"], *booking.get("also", ())] for booking in bookings)
-
-
-def coordinator_token(api, faculty):
-    return api.token(f"faculty:{faculty}", f"program:{faculty}/*")
 
 
 @pytest.mark.parametrize(("remaining", "removed"), [(BOTANY, "Ecology"), (ECOLOGY, "Botany")])

@@ -12,10 +12,10 @@ import pytest
 
 import aulario
 from aulario._library import remote
+from tests.api.front_ends import WRONG_ARGUMENTS
 from tests.api.writing import EVERY_PRINCIPAL
 from tests.api.writing import writer as writer
 from tests.process.running_cluster import WITHIN_S, wait_for
-from tests.process.test_python_interface import WRONG_ARGUMENTS
 
 SETTINGS = {"TZ": "Europe/Madrid", "AULARIO_TIME_ZONE": "Europe/Madrid"}
 MONDAYS = date(2026, 9, 7), date(2026, 9, 14)

@@ -3,8 +3,8 @@
 import pytest
 
 import aulario
-from tests.api.test_missing_members import ART, RELEASE, booked_classes, coordinator_token
-from tests.api.test_nightly_imports import FRONT_ENDS, StudentSystem
+from tests.api.student_system import FRONT_ENDS, StudentSystem
+from tests.api.writing import ART, RELEASE, booked_classes, coordinator_token
 from tests.api.writing import writer as writer
 
 HEADER = "Faculty,Course,Section,Hours,Status,Classrooms,CRN\n"

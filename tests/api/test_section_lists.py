@@ -17,12 +17,9 @@ from ops.web.api.problems import ApiError
 from ops.web.api.writing import section_import_endpoint
 from ops.web.api.writing.section_import_job import SectionImport
 from ops.web.live.log_follower import LogFollower
+from tests.api.writing import row
 from tests.api.writing import writer as writer
 from tests.process.running_cluster import WITHIN_S
-
-
-def row(program, hours, seats=20, group="01", faculty=1, **extra_fields):
-    return {"faculty": faculty, "program": program, "group": group, "seats": seats, "hours": hours, **extra_fields}
 
 
 def results(reply):

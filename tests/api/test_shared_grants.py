@@ -18,7 +18,7 @@ from ops.cluster.sign_in_codes import create_sign_in_code, hash_sign_in_code
 from ops.commands.cluster.grants import open_grant_log
 from ops.web.authentication import UserSessions
 from ops.web.live import log_follower
-from tests.api.browser import LINKS, Browser
+from tests.api.browser import LINKS, Browser, new_link
 from tests.api.client import exported_events
 from tests.api.feeds import grants_of
 from tests.api.second_interface import second_interface, second_interface_behind
@@ -44,12 +44,6 @@ def open_term(api):
 @pytest.fixture
 def operator(api):
     return Browser(api, "operator:local")
-
-
-def new_link(browser, name, role="lector", faculty=""):
-    return re.search(
-        r"/entrar#([\w-]+)", browser.post(LINKS, nombre=name, rol=role, facultad=faculty).content.decode()
-    )[1]
 
 
 def new_token(browser, name):

@@ -11,7 +11,7 @@ import pytest
 from ops.web import process
 from ops.web.api.handler_context import Call
 from ops.web.authentication import UserSessions, audit_trail
-from tests.api.test_web_interfaces import second_interface
+from tests.api.second_interface import second_writer
 from tests.api.writing import writer as writer
 
 BOOKING = {"program": "Art", "hours": ["MO 08:00-10:00"]}
@@ -51,7 +51,7 @@ def test_request_that_outlasts_the_shutdown_gets_503(api, writer, monkeypatch):
     monkeypatch.setattr(process, "GRACE_S", 0.1)
     token = api.token("program:1/*", name=writer.term)
     headers = {"Authorization": f"Bearer {token}", "Content-Length": "100", "Expect": "100-continue"}
-    with second_interface(writer) as (other, _):
+    with second_writer(writer) as (other, _):
         connection = other.api.connect()
         connection.request("PUT", "/api" + writer.path("art"), headers=headers)
         assert connection.sock.recv(100, socket.MSG_PEEK).startswith(b"HTTP/1.1 100"), "the request is pending"

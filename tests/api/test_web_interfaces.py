@@ -3,7 +3,7 @@
 import copy
 import shutil
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack
 from dataclasses import replace
 
 import pytest
@@ -19,25 +19,12 @@ from ops.services.imports.bulk_submit import BulkSubmission
 from ops.web import process, server
 from ops.web.live import log_follower
 from tests.api.browser import Browser
-from tests.api.second_interface import second_interface_behind
-from tests.api.test_section_lists import row
+from tests.api.second_interface import second_interface_behind, second_writer
+from tests.api.writing import row
 from tests.api.writing import writer as writer
 from tests.process.running_cluster import metrics, wait_for
 from tests.web.client import Client
 from tests.web.in_process import web_server
-
-
-@contextmanager
-def second_interface(writer, config=None):
-    """Run server b's web interface, and yield a writer that uses it and the interface's addresses."""
-    api, port = writer.api, find_free_base_port(2)
-    interface = WebInterfaceConfig("b", f"http://127.0.0.1:{port + 1}", port, None, is_required=True)
-    other = copy.copy(writer)
-    other.api = copy.copy(api)
-    other.api.port, other.api.url = port, interface.url
-    with web_server(api.directory, config or api.cluster.config, interface):
-        wait_for(lambda: (fetch_status(interface.http) or {}).get("ready"), "a ready interface")
-        yield other, interface
 
 
 def accepted_count(http, pattern):
@@ -76,7 +63,7 @@ def test_two_imports_through_different_interfaces_never_book_a_row_twice(writer,
         other.send_list([row("Algebra", "Tu 8-10")])
         return getattr(submission, step)(**options)
 
-    with second_interface(writer) as (other, _):
+    with second_writer(writer) as (other, _):
         monkeypatch.setattr(BulkSubmission, step, interrupt)
         reply = writer.send_list([row("Algebra", "Mo 8-10")], status=status)
     assert booked_programs(writer) == ["Algebra"]
@@ -102,11 +89,11 @@ def test_starting_interface_with_peers_has_its_templates_and_refuses_without_wai
 def test_restarted_interface_compiles_no_template_and_backups_omit_its_cache(api, writer, monkeypatch, tmp_path):
     monkeypatch.setattr(process, "spans_machines", lambda _: True)
     server._template_environment.cache_clear()
-    with second_interface(writer):
+    with second_writer(writer):
         pass
     server._template_environment.cache_clear()
     monkeypatch.delattr(Environment, "compile")
-    with second_interface(writer) as (other, _):
+    with second_writer(writer) as (other, _):
         assert other.api.send("GET", "/entrar").status == 200
 
     cached_names = {path.name for path in api.directory.glob("cache/*/*")}
@@ -121,7 +108,7 @@ def test_interface_whose_log_falls_behind_refuses_grant_holders(api, writer, mon
     stopped_server = replace(config.servers[0], data=tmp_path)
     stale_config = replace(config, servers=(stopped_server, replace(config.servers[1], data=tmp_path / "b")))
     monkeypatch.setattr(process, "spans_machines", lambda _: True)
-    with second_interface(writer, stale_config) as (other, interface):
+    with second_writer(writer, stale_config) as (other, interface):
         browser = Client(interface.url)
         assert (browser.get("/readyz").status, other.api.call("GET", "/rooms", token=writer.token).status) == (200, 200)
 

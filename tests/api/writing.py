@@ -13,6 +13,8 @@ from projections.rooms.domain.catalog import CLASSROOM, Room
 
 ROOMS = (Room("A-1", CLASSROOM, "A", 30), Room("A-2", CLASSROOM, "A", 40), Room("A-3", CLASSROOM, "A", 60, ("pc",)))
 EVERY_PRINCIPAL = ("operator:local", "faculty:1", "program:1/*", "program:2/*")
+ART = {"faculty": 1, "program": "Art", "seats": 10, "hours": "Tu 8-10"}
+RELEASE = "?release_missing=true"
 
 
 class Writer:
@@ -69,3 +71,16 @@ def writer(api, term):
     yield Writer(api, term)
     # The next test's term has the same dates, and would share these rooms
     Sender(api.cluster.config).send(CloseRequest(str(uuid4()), term), OPERATOR)
+
+
+def booked_classes(writer):
+    bookings = writer.api.rows("allocations", "--term", writer.term)
+    return sorted([booking["display_name"], *booking.get("also", ())] for booking in bookings)
+
+
+def coordinator_token(api, faculty):
+    return api.token(f"faculty:{faculty}", f"program:{faculty}/*")
+
+
+def row(program, hours, seats=20, group="01", faculty=1, **extra_fields):
+    return {"faculty": faculty, "program": program, "group": group, "seats": seats, "hours": hours, **extra_fields}

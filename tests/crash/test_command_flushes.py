@@ -13,8 +13,7 @@ from ops.lab.check_results import UnsupportedHost
 from ops.lab.scratch_directory import find_free_base_port
 from tests.certificates import write_certificate
 from tests.crash.injection import check_permitted
-from tests.process.running_cluster import wait_for
-from tests.process.test_up import up
+from tests.process.running_cluster import up, wait_for
 
 AULARIO = Path(sys.executable).with_name("aulario")
 MACHINES = "--machine a=127.0.0.2 --machine b=127.0.0.3 --machine witness=127.0.0.4"

@@ -18,19 +18,13 @@ from tests.laws.exam_generator import WEIGHTS, ExamGenerator
 from tests.laws.exceptions import EXCEPTIONS
 from tests.laws.generator import FIXED_SEEDS, KINDS, Generator
 from tests.laws.histories import History
+from tests.laws.saved_histories import SAVED, replay_saved
 from tests.laws.spellings import SpellingGenerator, SpellingHistory
 from tests.unit.ops.command import json_lines
 
-SAVED = Path(__file__).parent / "saved"
 UNFIXED = sorted(SAVED.glob("unfixed/*.jsonl"))
 EXAM_SEEDS = range(20)
 SPELLING_SEEDS = range(15)
-
-
-def replay_saved(path, *, allows_known_faults=True):
-    history_class = SpellingHistory if path.stem.startswith("spelling-") else History
-    with opened_campus() as campus:
-        return history_class(campus, allows_known_faults=allows_known_faults).replay(json_lines(path.read_text()))
 
 
 def describe_failure(history):

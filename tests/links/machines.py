@@ -213,3 +213,13 @@ def machines_in(root: Path, profile: str = "slow", checkout: Path = REPOSITORY) 
                 machines.close()
     except UnsupportedHost as error:
         pytest.skip(str(error))
+
+
+INSTALL = commands_in("install.md", "Create the cluster")
+REPLACE_B = commands_in("install.md", "Replace a server's machine")
+INSTALL_WITH_HTTPS = [*commands_in("install.md", "Create the cluster with HTTPS"), *INSTALL[1:]]
+CERTIFICATE_NAMES = ADDRESSES["a"], ADDRESSES["b"], "rooms.example.edu"
+
+
+def book(machines, machine, program, hours="Mo 8-10"):
+    machines.run(machine, f"aulario request --faculty 1 {program} 1 0 --when '{hours}'")

@@ -16,7 +16,7 @@ from tests.mail_campus import MAIL_SETTINGS, SCIENCE
 from tests.mail_server import MailServer
 from tests.process.running_cluster import WITHIN_S, wait_for
 from tests.unit.ops.services.erasure.campus import ANA, JUANA, NOTE, files_with_traces
-from tests.unit.ops.services.erasure.test_rewrite import allocations_by_event
+from tests.unit.ops.services.erasure.rewriting import allocations_by_event
 from tests.web.certified_provider import CLIENT_SECRET, certified_provider, claims_of
 from tests.web.client import Client
 

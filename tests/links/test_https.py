@@ -12,16 +12,22 @@ from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 from tests.certificates import client_context, write_certificate
-from tests.links.machines import ADDRESSES, Command, commands_in, machines_in
+from tests.links.machines import (
+    ADDRESSES,
+    CERTIFICATE_NAMES,
+    INSTALL_WITH_HTTPS,
+    REPLACE_B,
+    Command,
+    book,
+    commands_in,
+    machines_in,
+)
 from tests.links.replacement_load import wait_until_disconnected
-from tests.links.test_machines import INSTALL, REPLACE_B, book
 from tests.process.running_cluster import WITHIN_S
 from tests.web.site import chromium, new_context
 
-INSTALL_WITH_HTTPS = [*commands_in("install.md", "Create the cluster with HTTPS"), *INSTALL[1:]]
 PRINT_LINK = Command("a", "aulario web link")
 RENEW = commands_in("web-access.md", "Renew the certificate")
-NAMES = ADDRESSES["a"], ADDRESSES["b"], "rooms.example.edu"
 
 
 @pytest.fixture
@@ -56,7 +62,7 @@ def test_a_browser_on_another_machine_signs_in_and_gets_live_updates(machines):
     commands = [*INSTALL_WITH_HTTPS, PRINT_LINK]
     assert len(commands) <= 14
     assert {command.text.split()[0] for command in commands} == {"aulario", "scp"}
-    certificate = write_certificate(machines.home("a"), *NAMES)
+    certificate = write_certificate(machines.home("a"), *CERTIFICATE_NAMES)
     machines.follow(INSTALL_WITH_HTTPS)
     link = machines.run(*PRINT_LINK).strip()
     assert link.startswith("https://10.0.0.11:9680/entrar#")
@@ -90,18 +96,18 @@ def test_a_browser_on_another_machine_signs_in_and_gets_live_updates(machines):
 
 
 def test_an_expired_certificate_is_renewed_without_a_restart_and_reaches_a_replaced_machine(machines):
-    write_certificate(machines.home("a"), *NAMES, days=-1)
+    write_certificate(machines.home("a"), *CERTIFICATE_NAMES, days=-1)
     machines.follow(INSTALL_WITH_HTTPS)
     assert warnings_in_status(machines) == [("a", "certificate_expired"), ("b", "certificate_expired")]
     with pytest.raises(ssl.SSLCertVerificationError, match="expired"):
         served_certificate("a", ADDRESSES["a"])
 
-    short_lived = write_certificate(machines.home("a"), *NAMES, days=13)
+    short_lived = write_certificate(machines.home("a"), *CERTIFICATE_NAMES, days=13)
     machines.follow(RENEW)
     assert served_certificate("b", ADDRESSES["b"]) == short_lived
     assert warnings_in_status(machines) == [("a", "certificate_expiring"), ("b", "certificate_expiring")]
 
-    renewed = write_certificate(machines.home("a"), *NAMES)
+    renewed = write_certificate(machines.home("a"), *CERTIFICATE_NAMES)
     machines.follow(RENEW[:1])
     assert served_certificate("a", ADDRESSES["a"]) == short_lived
     assert ("a", "certificate_unusable") in warnings_in_status(machines)

@@ -18,15 +18,13 @@ from nodes.keys.allow_list import AllowList
 from nodes.keys.principals import principal
 from nodes.keys.secret_keys import load_secret
 from tests.links import network
-from tests.links.machines import ADDRESSES, commands_in, machines_in, replacement_of
+from tests.links.machines import ADDRESSES, INSTALL, REPLACE_B, book, commands_in, machines_in, replacement_of
 from tests.links.replacement_load import replace_under_load, wait_until_disconnected
 from tests.process.running_cluster import REPOSITORY, WITHIN_S, wait_for
 from tests.web.client import Client
 
 SITE = "http://127.0.0.1:9680"
-INSTALL = commands_in("install.md", "Create the cluster")
 NATS_SERVER = Path(sys.executable).with_name("nats-server")
-REPLACE_B = commands_in("install.md", "Replace a server's machine")
 REPLACE_WITNESS = commands_in("install.md", "Replace the witness's machine")
 
 
@@ -34,10 +32,6 @@ REPLACE_WITNESS = commands_in("install.md", "Replace the witness's machine")
 def machines(tmp_path):
     with machines_in(tmp_path) as new_machines:
         yield new_machines
-
-
-def book(machines, machine, program, hours="Mo 8-10"):
-    machines.run(machine, f"aulario request --faculty 1 {program} 1 0 --when '{hours}'")
 
 
 def programs_on(machines, machine):

@@ -8,8 +8,7 @@ from cryptography.hazmat.primitives.serialization import Encoding
 
 from tests.certificates import AUTHORITY, write_certificate
 from tests.links import network
-from tests.links.machines import ADDRESSES, machines_in
-from tests.links.test_https import INSTALL_WITH_HTTPS
+from tests.links.machines import ADDRESSES, INSTALL_WITH_HTTPS, machines_in
 from tests.packaging.conftest import from_wheel as from_wheel
 from tests.packaging.conftest import wheel as wheel
 from tests.packaging.scripts import as_copied, copied_events, running_script, write_sections

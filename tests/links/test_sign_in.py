@@ -10,8 +10,14 @@ import pytest
 
 from ops.cluster.session_key import generate_session_key, read_session_key
 from tests.certificates import client_context, write_certificate
-from tests.links.machines import ADDRESSES, commands_in, machines_in, replacement_of
-from tests.links.test_https import INSTALL_WITH_HTTPS, NAMES
+from tests.links.machines import (
+    ADDRESSES,
+    CERTIFICATE_NAMES,
+    INSTALL_WITH_HTTPS,
+    commands_in,
+    machines_in,
+    replacement_of,
+)
 from tests.process.running_cluster import REPOSITORY, WITHIN_S, wait_for
 from tests.web.certified_provider import CLIENT_SECRET, certified_provider, sign_in_with_browser
 from tests.web.nginx import HOST, documented_config, start_nginx
@@ -69,7 +75,7 @@ def test_sessions_work_on_both_machines_and_survive_the_loss_of_one(tmp_path):
     write_certificate(front, TEST_ADDRESS, HOST)
     with machines_in(tmp_path) as machines, ExitStack() as stack:
         stack.enter_context(certified_provider(front, ISSUER, DIRECT, BALANCED))
-        write_certificate(machines.home("a"), *NAMES)
+        write_certificate(machines.home("a"), *CERTIFICATE_NAMES)
         machines.follow(INSTALL_WITH_HTTPS)
         follow_setup(machines, front / "rooms.pem")
         browser = stack.enter_context(chromium(RESOLVER))

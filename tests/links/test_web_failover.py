@@ -15,7 +15,7 @@ from ops.web.live.log_follower import LogFollower
 from tests.links import network
 from tests.links.production import interface_of, production_cluster
 from tests.process.running_cluster import wait_for
-from tests.unit.ops.web.rooms.test_log_follower import until
+from tests.unit.ops.web.server_logs import until
 from tests.waiting import WITHIN_S
 
 HOUR_S = 3_600

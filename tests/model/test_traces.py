@@ -15,9 +15,8 @@ from ops.lab.sim.mutants import MUTANTS
 from ops.lab.sim.suite import LEDGER, SeededSchedule, run_schedule
 from tests.model.protocol import Protocol
 from tests.model.trace_validation import TraceRejected, TraceValidator
-from tests.scenarios.test_scenarios import SCRIPTS, VOCABULARIES
-from tests.simulation.known_schedules import FOUND_AT
-from tests.simulation.test_mutants import run_seed_or_script
+from tests.scenarios.scripts import SCRIPTS, VOCABULARIES
+from tests.simulation.known_schedules import FOUND_AT, run_seed_or_script
 
 UNMODELLED_FAULT = re.compile(r"^> (lie|restore|replace|wipe w)\b", re.MULTILINE)
 ALL_SCRIPTS = {path.stem: path.read_text(encoding="utf-8") for path in SCRIPTS} | DIRECTED

@@ -27,12 +27,12 @@ from nodes.transport.sockets import context
 from ops.cluster.status_polling import fetch_status
 from tests.api.browser import Browser
 from tests.api.client import running_api
+from tests.observability.live_figures import TOLERANCE_S, failover_wait_s
 from tests.process.running_cluster import POLL_S, last_failover_s, metrics, wait_for, wait_for_exit
 from tests.waiting import WITHIN_S
 
 pytestmark = pytest.mark.timing
 
-TOLERANCE_S = 0.3
 ROUNDING = 1.05
 """The page's latencies have two significant digits."""
 
@@ -153,13 +153,6 @@ def test_failover_times_and_latencies_match_the_measurements_of_a_client(tmp_pat
             print(f"p{percent}: client {client_s:.4f}, page {page_s}")  # noqa: T201
             assert max(0, client_s - slack_s) < page_s * ROUNDING
             assert page_s <= client_s * ROUNDING
-
-
-def failover_wait_s(http):
-    """Return the wait that a process exports for the latest change of primary."""
-    prefix = 'aulario_failover_wait_seconds{epoch="'
-    waits_s = {int(name[len(prefix) : -2]): value for name, value in metrics(http).items() if name.startswith(prefix)}
-    return waits_s[max(waits_s)]
 
 
 def faculty_outages_s(running):

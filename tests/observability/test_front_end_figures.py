@@ -11,9 +11,8 @@ from tests.api.client import running_api
 from tests.api.front_ends import ADMIN, FRONT_ENDS, Commands, Pages, Python
 from tests.api.writing import ROOMS, Writer
 from tests.observability.dashboard import RANGES_S, query
+from tests.observability.live_figures import await_scrapes_and_rules, count_headline_writes
 from tests.observability.queries import the_value
-from tests.observability.test_live import await_scrapes_and_rules
-from tests.observability.test_write_latency import count_headline_writes
 
 pytestmark = pytest.mark.skipif(shutil.which("prometheus") is None, reason="not installed: apt-get install prometheus")
 

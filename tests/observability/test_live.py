@@ -34,6 +34,7 @@ from ops.commands.cluster.prometheus import INTERVAL_S, is_ready
 from ops.config.directory import read_process_ids
 from ops.lab.scratch_directory import find_free_base_port
 from tests.observability.dashboard import DAY_S, RANGES_S, color, find_panel, query, stat
+from tests.observability.live_figures import await_scrapes_and_rules
 from tests.observability.queries import (
     BOARDS,
     MESSAGES_BOARD,
@@ -190,15 +191,6 @@ def send_requests(running):
     requests = [RequestToSend(faculty, request) for faculty in config.faculties] * REQUESTS_PER_FACULTY
     with context() as sockets:
         return run_concurrently(config, requests, 2, sockets, security.__getitem__, lambda _: None)
-
-
-def await_scrapes_and_rules(url):
-    """Wait until every running process has been scraped again, and the rules have been evaluated after that."""
-    scraped_s = time.time()
-    wait_for(lambda: not numbers(url, f"timestamp(up) < {scraped_s}"), "another scrape of every process")
-    # Rules are stored one after the other, and the rooms come last. Until then, panels show an earlier evaluation.
-    evaluated_s = time.time()
-    wait_for(lambda: numbers(url, f"timestamp(cluster:aulario_rooms:primary) > {evaluated_s}"), "newer rule results")
 
 
 def check_allocation_panels(url, replies):

@@ -14,7 +14,7 @@ from ops.cluster.diagnosis.verdict import diagnose
 from ops.cluster.status_polling import fetch_status
 from ops.cluster.status_web import fetch_web_statuses
 from tests.api.client import running_api
-from tests.observability.test_against_client import TOLERANCE_S, failover_wait_s
+from tests.observability.live_figures import TOLERANCE_S, failover_wait_s
 from tests.process.running_cluster import cluster, metrics, wait_for
 
 pytestmark = pytest.mark.timing

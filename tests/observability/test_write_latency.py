@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 import shutil
 import signal
 import time
@@ -15,9 +14,9 @@ from nodes.process.histogram import LEG_BOUNDS_US
 from tests.api.browser import Browser
 from tests.api.client import running_api
 from tests.configured_rooms import configured_rooms
-from tests.observability.dashboard import RANGES_S, find_panel, query, stat
-from tests.observability.queries import ask, interpolate, the_value
-from tests.observability.test_live import await_scrapes_and_rules
+from tests.observability.dashboard import RANGES_S, query, stat
+from tests.observability.live_figures import count_headline_writes
+from tests.observability.queries import ask, the_value
 from tests.process.running_cluster import metrics, wait_for
 
 pytestmark = pytest.mark.skipif(shutil.which("prometheus") is None, reason="not installed: apt-get install prometheus")
@@ -92,15 +91,6 @@ def write_through_api(api, coordinator, lecturer):
     for _ in range(2):
         assert api.call("PUT", f"{path}/answer", {"accept": True}, token=coordinator).json["status"] == "ACCEPTED"
     return releases_s
-
-
-def count_headline_writes(url):
-    """Count the observations in the histograms that the latency tile selects."""
-    for _ in range(2):  # a new series is zero at its first scrape
-        await_scrapes_and_rules(url)
-    expression = interpolate(find_panel("cluster", "Latency, median")["targets"][0]["expr"], RANGES_S[0], 1)
-    selectors = re.findall(r"rate\((aulario_[^}]+)\}", expression)
-    return sum(the_value(url, f'sum({selector}, le="+Inf"}})') or 0 for selector in selectors)
 
 
 def bucket_of(seconds):

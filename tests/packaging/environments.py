@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import subprocess
 import sys
 import venv
@@ -66,3 +67,12 @@ def installed(directory: Path, *arguments: str) -> Environment:
     process = environment.run("python", "-m", "pip", "install", *OPTIONS, *arguments)
     assert process.returncode == 0, process.stderr
     return environment
+
+
+def pinned(lock: str) -> dict[str, tuple[str, int]]:
+    """Map each locked package's name to its version and number of hashes."""
+    text = (REPOSITORY / lock).read_text()
+    entries = re.findall(
+        r"^([a-z0-9-]+)==(\S+) \\\n((?:    --hash=sha256:[0-9a-f]{64}(?: \\)?\n)+)", text, re.MULTILINE
+    )
+    return {name: (version, hashes.count("sha256")) for name, version, hashes in entries}

@@ -22,7 +22,7 @@ from ops.cluster.prometheus.rules import RULE_FILES, render_rules_yml
 from ops.cluster.supervisor import STOP_WITHIN_S
 from ops.commands.cluster import prometheus
 from ops.config.directory import prepare_cluster
-from tests.packaging.test_lock import pinned
+from tests.packaging.environments import pinned
 from tests.waiting import WITHIN_S
 
 ROOT = Path(__file__).parents[2]

@@ -5,22 +5,13 @@ from __future__ import annotations
 import re
 import subprocess
 import tomllib
-from pathlib import Path
 
 import pytest
 
-REPOSITORY = Path(__file__).parents[2]
+from tests.packaging.environments import REPOSITORY, pinned
+
 LOCKS = ("requirements.lock", "requirements-dev.lock")
 BUILD_LOCK = "requirements-build.lock"
-
-
-def pinned(lock: str) -> dict[str, tuple[str, int]]:
-    """Map each locked package's name to its version and number of hashes."""
-    text = (REPOSITORY / lock).read_text()
-    entries = re.findall(
-        r"^([a-z0-9-]+)==(\S+) \\\n((?:    --hash=sha256:[0-9a-f]{64}(?: \\)?\n)+)", text, re.MULTILINE
-    )
-    return {name: (version, hashes.count("sha256")) for name, version, hashes in entries}
 
 
 @pytest.mark.parametrize("lock", LOCKS)

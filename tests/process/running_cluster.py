@@ -6,11 +6,13 @@ import contextlib
 import json
 import os
 import re
+import select
 import shutil
 import signal
 import subprocess
 import time
 from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
 from functools import partial
 from http.client import HTTPConnection
 from pathlib import Path
@@ -297,3 +299,39 @@ def cluster(
     finally:
         if running._up is not None:
             running.stop()
+
+
+def init_with_two_copies(parent: Path, servers: int = 2) -> Path:
+    directory = parent / "cluster"
+    options = "--servers", servers, "--min-copies", 2, "--faculties", 2, "--base-port", find_free_base_port()
+    process = aulario("init", "--dir", directory, *options)
+    assert process.returncode == 0, process.stderr
+    return directory
+
+
+def logged_in_sync_sets(directory: Path) -> list[list[str]]:
+    events = map(json.loads, aulario("log", "export", "--dir", directory).stdout.splitlines())
+    return [event["body"]["in_sync"] for event in events if event["type"] == "EpochStarted"]
+
+
+@contextmanager
+def up(directory: Path, *options: str, pages: bool = False) -> Iterator[tuple[subprocess.Popen[str], dict[str, Any]]]:
+    """Run `aulario up` during the block. Yield its process and the JSON line that reports readiness."""
+    command = ["up", "--dir", str(directory), "-o", "json", "--profile", "slow", *([] if pages else ["--no-web"])]
+    process = subprocess.Popen(
+        [*command_prefix(), *command, *options],
+        cwd=REPOSITORY,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+    )
+    with process:
+        try:
+            assert process.stdout is not None
+            assert select.select([process.stdout], [], [], WITHIN_S)[0], "no ready line in time"
+            line = process.stdout.readline()
+            assert line, process.communicate()[1]
+            yield process, json.loads(line)
+        finally:
+            process.terminate()
+            process.wait(WITHIN_S)

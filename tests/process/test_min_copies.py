@@ -5,28 +5,13 @@ from __future__ import annotations
 import json
 import shutil
 import time
-from pathlib import Path
 
 import pytest
 
 from aulario import Error, connect
-from ops.lab.scratch_directory import find_free_base_port
 from projections.rooms.directory.format_levels import NEWEST_LEVEL
-from tests.process.running_cluster import aulario, cluster, metrics, wait_for
+from tests.process.running_cluster import aulario, cluster, init_with_two_copies, logged_in_sync_sets, metrics, wait_for
 from tests.web.client import Client
-
-
-def create_cluster(parent: Path, servers: int = 2) -> Path:
-    directory = parent / "cluster"
-    options = "--servers", servers, "--min-copies", 2, "--faculties", 2, "--base-port", find_free_base_port()
-    process = aulario("init", "--dir", directory, *options)
-    assert process.returncode == 0, process.stderr
-    return directory
-
-
-def logged_in_sync_sets(directory: Path) -> list[list[str]]:
-    events = map(json.loads, aulario("log", "export", "--dir", directory).stdout.splitlines())
-    return [event["body"]["in_sync"] for event in events if event["type"] == "EpochStarted"]
 
 
 def request(directory, program):
@@ -46,7 +31,7 @@ def causes(directory):
 
 @pytest.mark.parametrize("lost_role", ["primary", "backup"])
 def test_a_pair_refuses_requests_until_a_lost_disk_is_refilled(tmp_path, lost_role):
-    directory = create_cluster(tmp_path)
+    directory = init_with_two_copies(tmp_path)
     with cluster(directory, "--profile", "slow", pages=True) as running:
         assert booked_copies(directory, "Historia") == 2
         primary, backup = running.active(), running.passive()
@@ -81,7 +66,7 @@ def test_a_pair_refuses_requests_until_a_lost_disk_is_refilled(tmp_path, lost_ro
 
 
 def test_every_front_end_names_the_shortage(tmp_path):
-    directory, settings = create_cluster(tmp_path), {"AULARIO_TIMING_PROFILE": "slow"}
+    directory, settings = init_with_two_copies(tmp_path), {"AULARIO_TIMING_PROFILE": "slow"}
     with cluster(directory, settings=settings | {"AULARIO_TIMING_ANSWER_MS": "4000"}, pages=True) as running:
         token = aulario("web", "token", "new", "sis", "--as", "program:1/*", "--dir", directory).stdout.strip()
         link = aulario("web", "link", "--dir", directory).stdout.strip()
@@ -107,7 +92,7 @@ def test_every_front_end_names_the_shortage(tmp_path):
 
 
 def test_lowering_the_setting_lets_the_survivor_continue_alone(tmp_path):
-    directory = create_cluster(tmp_path)
+    directory = init_with_two_copies(tmp_path)
     with cluster(directory, "--profile", "slow") as running:
         primary, backup = running.active(), running.passive()
         lowered = directory / "lowered.toml"
@@ -124,7 +109,7 @@ def test_lowering_the_setting_lets_the_survivor_continue_alone(tmp_path):
 
 
 def test_up_explains_that_too_few_servers_can_start_and_its_remedy_works(tmp_path):
-    directory = create_cluster(tmp_path)
+    directory = init_with_two_copies(tmp_path)
     with cluster(directory, "--profile", "slow") as running:
         assert booked_copies(directory, "Historia") == 2
     with (directory / "server-b/data.mdb").open("r+b") as file:

@@ -21,6 +21,7 @@ from aulario._library.process import WorkerProcess
 from nodes.config.file import render_toml
 from nodes.keys.secret_keys import secret_path
 from nodes.rooms.principals import OPERATOR
+from tests.api.front_ends import WRONG_ARGUMENTS
 from tests.configured_rooms import configured_rooms
 from tests.process import running_cluster
 from tests.process.running_cluster import wait_for
@@ -130,15 +131,6 @@ def test_first_answer_to_a_hold_counts(client, name):
     assert client.reject(dropped.id, faculty=1, reason="too large").status == "REJECTED"
     assert client.confirm(dropped.id, faculty=1).status == "REJECTED"
     assert [booking.id for booking in client.bookings(program=name)] == [kept.id]
-
-
-WRONG_ARGUMENTS = [
-    ("program", ""), ("program", None), ("program", "\ud800"), ("faculty", "1"), ("faculty", True), ("faculty", 99),
-    ("when", "someday"), ("when", ""), ("when", "TBA"), ("when", "Oct 14 10-12"), ("seats", 0), ("seats", float("nan")),
-    ("seats", object()), ("id", ""), ("id", 7), ("needs", "projector"), ("prefers", [""]), ("classrooms", 0),
-    ("labs", -1), ("details", {"a": 1}), ("details", {"": "x"}), ("weeks", "odd"), ("first", "soon"),
-    ("first", date(2050, 1, 1)), ("term", "x" * 999),
-]  # fmt: skip
 
 
 def test_wrong_argument_is_named_and_nothing_is_logged(client):

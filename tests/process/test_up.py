@@ -14,8 +14,6 @@ import socket
 import subprocess
 import sys
 import time
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 from typing import IO, Any
 from urllib.request import urlopen
@@ -27,32 +25,9 @@ from ops.cluster.status_polling import fetch_status, why_cluster_not_ready
 from ops.config.directory import prepare_cluster, read_process_ids
 from ops.lab.scratch_directory import find_free_base_port
 from tests.fork_server import command_prefix
-from tests.process.running_cluster import wait_for, wait_for_exit, without_events
+from tests.process.running_cluster import up, wait_for, wait_for_exit, without_events
 from tests.unit.ops.command import REPOSITORY, aulario, json_lines
 from tests.waiting import WITHIN_S
-
-
-@contextmanager
-def up(directory: Path, *options: str, pages: bool = False) -> Iterator[tuple[subprocess.Popen[str], dict[str, Any]]]:
-    """Run `aulario up` during the block. Yield its process and the JSON line that reports readiness."""
-    command = ["up", "--dir", str(directory), "-o", "json", "--profile", "slow", *([] if pages else ["--no-web"])]
-    process = subprocess.Popen(
-        [*command_prefix(), *command, *options],
-        cwd=REPOSITORY,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.PIPE,
-        text=True,
-    )
-    with process:
-        try:
-            assert process.stdout is not None
-            assert select.select([process.stdout], [], [], WITHIN_S)[0], "no ready line in time"
-            line = process.stdout.readline()
-            assert line, process.communicate()[1]
-            yield process, json.loads(line)
-        finally:
-            process.terminate()
-            process.wait(WITHIN_S)
 
 
 def status(directory: Path) -> dict[str, Any]:

@@ -20,7 +20,7 @@ from ops.cluster.status_polling import fetch_status
 from ops.config.directory import read_process_ids
 from ops.lab.scratch_directory import find_free_base_port
 from tests.fork_server import command_prefix
-from tests.process.test_up import up
+from tests.process.running_cluster import up
 from tests.unit.ops.command import REPOSITORY, aulario, json_lines
 from tests.waiting import WITHIN_S
 

@@ -26,7 +26,7 @@ from nodes.rooms import wire
 from nodes.transport.encoding import Encoding
 from ops.lab.check_results import CheckFailure, RunSeriesSummary
 from tests.property.decoders import DECODERS, Decoder, check
-from tests.property.test_wire_fuzz import acceptances, program_requests, proposals, refusals, requests
+from tests.property.wire_strategies import acceptances, program_requests, proposals, refusals, requests
 from tests.property.writing import HOSTILE, Pairs, tree, write
 from tests.prove.command import command, replay, start
 

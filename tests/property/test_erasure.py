@@ -20,7 +20,7 @@ from projections.rooms.domain.requirements import EVENTS_PROGRAM
 from projections.rooms.history.store import RequestHistory
 from tests.replay.kept_logs import event_digest
 from tests.unit.ops.services.erasure.campus import ErasureCampus, imported
-from tests.unit.ops.services.erasure.test_rewrite import rewrite
+from tests.unit.ops.services.erasure.rewriting import rewrite
 from tests.unit.rooms.ruled_campus import TERM, on
 
 pytestmark = pytest.mark.slow

@@ -31,9 +31,9 @@ from projections.rooms.domain.meeting_times import DAYS, parse_meeting_times, pa
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.queries.undo import UndoRefused, inverse_of
 from tests.unit.ops.command import aulario, json_lines
-from tests.unit.ops.web.test_dated_views import Site
+from tests.unit.ops.web.dated_site import Site
 from tests.unit.rooms.attributed_campus import AttributedCampus
-from tests.unit.rooms.decisions.test_dated_bookings import OPERATOR, ROOMS, TERM, TODAY
+from tests.unit.rooms.spring_campus import OPERATOR, ROOMS, TERM, TODAY
 
 FIRST_DAY, LAST_DAY, BREAK_WEEK = date(2027, 2, 22), date(2027, 4, 9), 5
 CLASS_DAYS = [

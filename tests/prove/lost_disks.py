@@ -10,8 +10,7 @@ from nodes.rooms.clients.sustained_load import SustainedLoad
 from ops.lab.check_results import CheckFailure, RunSeriesSummary
 from ops.lab.consistency_check import check_consistency, drain_load
 from ops.lab.scratch_directory import scratch_directory
-from tests.process.running_cluster import aulario, cluster, wait_for
-from tests.process.test_min_copies import create_cluster, logged_in_sync_sets
+from tests.process.running_cluster import aulario, cluster, init_with_two_copies, logged_in_sync_sets, wait_for
 from tests.prove.command import command, replay, start
 
 NAME = "prove.lost_disks"
@@ -21,7 +20,7 @@ RESULTS_PER_STEP = 50
 def lose_disks(count: int, seed: int) -> RunSeriesSummary:
     began_s, rng = time.monotonic(), random.Random(seed)
     with scratch_directory("lost-disks") as scratch:
-        directory = create_cluster(scratch.path, servers=3)
+        directory = init_with_two_copies(scratch.path, servers=3)
         with cluster(directory, "--servers", 3) as running:
             load = SustainedLoad(running.config, programs=2, clients=2, seed=seed)
             load.start()

@@ -7,8 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.packaging.environments import Environment
-from tests.packaging.test_lock import pinned
+from tests.packaging.environments import Environment, pinned
 from tests.prove import installations
 from tests.prove.user_session import UserSession
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from datetime import date
 from pathlib import Path
 from types import SimpleNamespace
@@ -9,12 +10,12 @@ from types import SimpleNamespace
 import pytest
 
 from ops.lab.check_results import CheckFailure, RunSeriesSummary
-from tests.laws import test_laws, test_nightly_lists
 from tests.laws.histories import Failure
 from tests.laws.laws import nothing_is_booked_twice
 from tests.laws.timetable import Meeting
 from tests.prove import laws
 from tests.prove.laws import HARMFUL, OTHER, STRICT, apply_budgets, check_laws
+from tests.unit.ops.command import REPOSITORY
 
 MIXED, EXAMS = "test_random_history", "test_random_history_of_exams"
 REAL_BUDGETS = laws.BUDGETS
@@ -45,7 +46,8 @@ def judge(failures: list[CheckFailure], seed_count: int = 500) -> RunSeriesSumma
 
 
 def test_every_random_test_has_budgets_and_tolerates_no_strict_failure() -> None:
-    names = {name for module in (test_laws, test_nightly_lists) for name in vars(module) if name.startswith(MIXED)}
+    source = "".join(path.read_text() for path in (REPOSITORY / "tests/laws").glob("test_*.py"))
+    names = set(re.findall(rf"^def ({MIXED}\w*)", source, re.MULTILINE))
     assert REAL_BUDGETS.keys() == names
     assert {budgets[STRICT] for budgets in REAL_BUDGETS.values()} == {0}
 

@@ -26,7 +26,7 @@ from tests.property.bookings.campus import CATALOG, OPERATOR
 from tests.replay.generated_history import GeneratedHistory
 from tests.replay.readers import assert_same_past_answers
 from tests.replay.snapshot_fields import STATE, assert_same_snapshots
-from tests.unit.ops.log.test_replay_command import store
+from tests.unit.ops.log.stored_timetable import store
 from tests.unit.rooms.driver import Driver
 
 CURRENT = AllocationFilter(None, None, None, None, include_ended=False)

@@ -17,7 +17,7 @@ from projections.rooms.personal_data import FIELDS, NOT_PERSONAL
 from projections.rooms.replay import EventDigest, VerifiedReplay
 from tests.replay.kept_logs import event_digest, open_stored_log, stored_log_names
 from tests.unit.ops.command import REPOSITORY, aulario, json_lines
-from tests.unit.ops.log.test_replay_command import store, timetable
+from tests.unit.ops.log.stored_timetable import store, timetable
 from tests.unit.rooms.driver import Driver
 
 PINNED_DIGESTS = {

@@ -12,8 +12,8 @@ from projections.rooms.directory import format_levels, state
 from projections.rooms.directory.events import FormatLevelRaised, ImportStarted
 from projections.rooms.history.store import RequestHistory
 from tests.replay.every_test.logs import assert_replays
-from tests.unit.rooms.decisions.test_dates import FALL, Campus, october
 from tests.unit.rooms.directory.office import Office
+from tests.unit.rooms.fall_campus import FALL, FallCampus, october
 
 TERM = "2025-2"
 OPERATOR = "operator:ana"
@@ -30,7 +30,7 @@ def test_copies_agree_after_many_holds_ended_behind_an_open_one():
 
 
 def test_copies_agree_on_two_classes_that_have_one_room_only_during_a_break():
-    campus = Campus(30, 40, 50)
+    campus = FallCampus(30, 40, 50)
     campus.book("Algebra", "MO 08:00-10:00")
     campus.book("Biology", "MO 10:00-12:00")
     campus.close("A-1", FALL.periods(october(12), october(12)))

@@ -12,7 +12,7 @@ import pytest
 
 from tests.process.running_cluster import wait_for_exit
 from tests.unit.ops.command import REPOSITORY
-from tests.unit.ops.log.test_replay_command import store, timetable
+from tests.unit.ops.log.stored_timetable import store, timetable
 from tests.waiting import WITHIN_S
 
 REPLAY_WITH_STALLED_VERIFIER = """

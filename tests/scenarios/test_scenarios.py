@@ -11,14 +11,11 @@ from pathlib import Path
 import pytest
 
 from es.testing.checker import InvariantChecker, InvariantViolation
-from es.testing.scripted_scenario import LEDGER, play
+from es.testing.scripted_scenario import play
 from tests.scenarios.promises import PROMISES
-from tests.scenarios.rooms_vocabulary import RoomsVocabulary
+from tests.scenarios.scripts import HERE, SCRIPTS, VOCABULARIES
 
-HERE = Path(__file__).parent
 PAGE = (HERE.parents[1] / "docs/internals/replication.md").read_text(encoding="utf-8")
-SCRIPTS = sorted(HERE.glob("*.txt"))
-VOCABULARIES = (LEDGER, RoomsVocabulary())
 FAULTS = 23
 """The number of rows in the fault table, so that removing a row cannot silently remove its scenarios."""
 

@@ -7,8 +7,10 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from es.testing.directed_schedules import DIRECTED
+from es.testing.scripted_scenario import play
 from es.testing.takeover_schedules import TAKEOVER_SCHEDULES
-from ops.lab.sim.suite import FACULTIES, LEDGER, ROOMS, TERMS, WITNESS, SeededSchedule
+from ops.lab.sim.suite import FACULTIES, LEDGER, ROOMS, TERMS, WITNESS, SeededSchedule, run_schedule
 
 FOUND_AT: dict[str, SeededSchedule | str] = {
     "self-promotion": SeededSchedule(LEDGER, 0),
@@ -169,3 +171,10 @@ REGRESSIONS: tuple[Regression, ...] = (
 
 COVERING = tuple(SeededSchedule(LEDGER, seed) for seed in (5, 9, 10, 13, 182))
 """Together these schedules cover every role transition and every kind of fault."""
+
+
+def run_seed_or_script(schedule: SeededSchedule | str) -> None:
+    if isinstance(schedule, str):
+        play(DIRECTED[schedule])
+    else:
+        run_schedule(schedule)

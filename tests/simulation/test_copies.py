@@ -9,19 +9,8 @@ import re
 
 import pytest
 
-from es.testing.scripted_scenario import play
-from tests.scenarios.test_scenarios import VOCABULARIES
+from tests.scenarios.scripts import PAIR_REQUIRING_TWO, THREE, THREE_REQUIRING_TWO, run
 from tests.simulation.two_copies import run_schedule
-
-THREE = "servers a b c; run 1000; credit x 5 at a; run 60"
-PAIR_REQUIRING_TWO = "min_copies 2; run 1000; credit x 5 at a; run 60"
-THREE_REQUIRING_TWO = f"min_copies 2; {THREE}"
-
-
-def run(setup, commands):
-    """Run commands that are separated by semicolons, and return the trace after the setup."""
-    scripts = ["".join(f"> {command}\n" for command in part.split("; ")) for part in (setup, commands)]
-    return play("# start\n".join(scripts), VOCABULARIES).partition("# start\n")[2]
 
 
 def in_sync_sets(trace):

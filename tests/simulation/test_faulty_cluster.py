@@ -15,30 +15,11 @@ from es.testing.cluster import SimulatedCluster
 from es.testing.example_ledger import Credit, Ledger, ReadTotal
 from es.testing.fault_profile import CALM
 from es.testing.faulty_cluster import READ_EVERY_US, REQUESTS, SOURCES, FaultyCluster
+from tests.simulation.idle_cluster import RecordingLoad
 
 FROZEN_US = 200_000
 LOOK_EVERY_US = 100
 Ages = list[tuple[str, bool]]
-
-
-class RecordingLoad:
-    """A workload that sends nothing and records the replies it receives."""
-
-    def __init__(self) -> None:
-        self.commands = 0
-        self.replies: list[Any] = []
-
-    def start(self, cluster: SimulatedCluster) -> None: ...
-
-    def stop(self) -> None: ...
-
-    def idle(self) -> bool:
-        return True
-
-    def receive(self, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
-        self.replies.append((waiter, answer))
-
-    def check(self, cluster: SimulatedCluster) -> None: ...
 
 
 @pytest.fixture

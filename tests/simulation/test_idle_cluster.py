@@ -7,34 +7,16 @@ from collections import Counter
 import pytest
 
 from es.replication.effects import WITNESS
-from es.replication.timing import IDLE_AFTER_US, SLOW, Timing
+from es.replication.timing import SLOW, Timing
 from es.testing.example_ledger import Credit, Ledger
-from es.testing.fault_profile import CALM
-from es.testing.faulty_cluster import FaultyCluster
 from es.testing.world import LINK_US
-from tests.simulation.test_faulty_cluster import RecordingLoad
-
-BUSY_US, IDLE_US = 600_000, IDLE_AFTER_US + 600_000
-"""How long after its start a cluster is not idle yet, and is idle."""
+from tests.simulation.idle_cluster import BUSY_US, IDLE_US, run_to_phase, start_cluster
 
 PRIMARY_PAUSE_US = 450_000 - LINK_US[1]
 BACKUP_PAUSE_US = 400_000 - 2 * LINK_US[1]
 """The pauses that the default timing survives whenever they begin, if timers are exact."""
 
 FAILOVER_US = 550_000
-
-
-def start_cluster(age_us, servers="ab", timing=None):
-    cluster = FaultyCluster(1, lambda: [Ledger()], RecordingLoad(), timing or Timing(), CALM, tuple(servers))
-    cluster.run_for(age_us)
-    assert cluster.serving_primaries() == ["a"] and cluster.is_settled()
-    return cluster
-
-
-def run_to_phase(cluster, phase_us):
-    """Run until `phase_us` after a multiple of two beacon intervals on the clock of server a."""
-    now = cluster.clock("a")
-    cluster.run_for(now.next_multiple_us(100_000) - now.boot_us + phase_us)
 
 
 def count_messages(cluster, duration_us):

@@ -18,8 +18,8 @@ from ops.lab.sim import mutant_search
 from ops.lab.sim.mutant_search import search_for_mutants
 from ops.lab.sim.mutants import MUTANTS
 from ops.lab.sim.process_pool import open_pool
-from ops.lab.sim.suite import LEDGER, ROOMS, SEEDS_PER_TASK, SeededSchedule, SuiteTotals, run_schedule, run_schedules
-from tests.simulation.known_schedules import FOUND_AT, REGRESSIONS
+from ops.lab.sim.suite import LEDGER, ROOMS, SEEDS_PER_TASK, SeededSchedule, SuiteTotals, run_schedules
+from tests.simulation.known_schedules import FOUND_AT, REGRESSIONS, run_seed_or_script
 
 REQUIRED_MUTANTS = {
     "expiry not logged", "self-promotion", "going alone without the witness", "no duplicate table",
@@ -29,13 +29,6 @@ REQUIRED_MUTANTS = {
     "deadline by wall clock", "partial batch applied", "mobile lab counted twice",
 }  # fmt: skip
 """The minimum set of bugs that the simulator must detect."""
-
-
-def run_seed_or_script(schedule: SeededSchedule | str) -> None:
-    if isinstance(schedule, str):
-        play(DIRECTED[schedule])
-    else:
-        run_schedule(schedule)
 
 
 @pytest.mark.slow

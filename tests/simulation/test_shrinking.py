@@ -15,7 +15,7 @@ from ops.lab.sim import command
 from ops.lab.sim.shrink import ScheduleRun, ShrinkResult, run_with_trace, shrink_schedule
 from ops.lab.sim.suite import LEDGER, SeededSchedule, run_schedule
 from tests.simulation.known_schedules import FOUND_AT
-from tests.simulation.test_sim_command import outcome, sim
+from tests.simulation.sim_command import outcome, sim
 
 MULTI_FAULT_MUTANT = "hash not checked"
 MUTANTS = (MULTI_FAULT_MUTANT, "going alone without the witness")

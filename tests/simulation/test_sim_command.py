@@ -10,28 +10,16 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from click.testing import CliRunner, Result
 
-from ops.cli import cli
 from ops.lab.sim import code_version, mutant_search
 from ops.lab.sim.mutants import MUTANTS
 from ops.lab.sim.suite import LOADS, SEEDS_PER_TASK, SeededSchedule
 from tests.simulation.known_schedules import FOUND_AT
+from tests.simulation.sim_command import outcome, sim
 
 pytestmark = pytest.mark.slow
 
 REPOSITORY = Path(__file__).parents[2]
-
-
-def sim(*arguments: str) -> Result:
-    return CliRunner().invoke(cli, ["sim", "--jobs", "1", *arguments])
-
-
-def outcome(result: Result) -> dict[str, Any]:
-    report = json.loads(result.stdout)
-    assert isinstance(report, dict)
-    assert set(report) == {"name", "runs", "failures", "seconds", "details"}
-    return report
 
 
 def test_passing_run_reports_its_commands_faults_and_coverage() -> None:

@@ -19,9 +19,9 @@ from es.testing.mutants import apply_mutant
 from es.testing.scripted_scenario import LEDGER, ScriptedCluster, _run_command, play
 from ops.lab.sim.mutants import MUTANTS
 from ops.lab.sim.suite import CHAT, LOADS, ROOMS
+from tests.scenarios.scripts import PAIR_REQUIRING_TWO, THREE, THREE_REQUIRING_TWO, run
+from tests.simulation.idle_cluster import RecordingLoad
 from tests.simulation.lasting_cuts import Case, run_case, run_cases
-from tests.simulation.test_copies import PAIR_REQUIRING_TWO, THREE, THREE_REQUIRING_TWO, run
-from tests.simulation.test_faulty_cluster import RecordingLoad
 from tests.simulation.three_servers import Schedule
 
 pytestmark = pytest.mark.slow

@@ -79,3 +79,8 @@ class Registrar:
     def close_all(self):
         for name in self._opened:
             self.site.run("term", "close", name, "--yes")
+
+
+def status(site, term):
+    rules = site.rows("term", "rules", term)[0]["rules"]
+    return rules and (rules["open_to"], rules["published"])

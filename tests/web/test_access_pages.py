@@ -10,9 +10,9 @@ from es.log.lmdb_log import LmdbLog
 from ops.lab.scratch_directory import find_free_base_port
 from tests.api.feeds import grants_of
 from tests.process.running_cluster import aulario, wait_for
-from tests.unit.rooms.decisions.test_dated_bookings import TODAY
+from tests.unit.rooms.spring_campus import TODAY
+from tests.web.public_site import DAY, campus_with
 from tests.web.site import pages_of
-from tests.web.test_public_timetable import DAY, campus_with
 
 
 @pytest.fixture(scope="module")

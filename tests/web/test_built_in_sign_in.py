@@ -31,8 +31,8 @@ from tests.web.certified_provider import CLIENT_SECRET, certified_provider, clai
 from tests.web.client import URLENCODED, Client
 from tests.web.in_process import in_process_cluster
 from tests.web.requesters import ProxyClient, ask, init_with_proxy, linked_requester, open_term
+from tests.web.routes import PARAMETERS, all_routes, websocket_status
 from tests.web.site import Site
-from tests.web.test_requester_access import PARAMETERS, all_routes, websocket_status
 
 TABLE = """"talker@example.edu" = ["user:talker"]
 

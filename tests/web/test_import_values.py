@@ -15,7 +15,7 @@ from tests.process.running_cluster import aulario
 from tests.web.client import Upload
 from tests.web.in_process import in_process_cluster
 from tests.web.site import Site
-from tests.web.test_wishes import open_term, preview, send
+from tests.web.uploads import open_term, preview, send
 
 ROOMS = "Aula,Tipo,Cupo\nA1,Aula,30\nL1,Laboratorio,30\n"
 

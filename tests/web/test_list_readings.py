@@ -14,7 +14,7 @@ from ops.services.imports.list_reader import ListReader
 from ops.services.imports.section_import import SectionsToImport, _read_file
 from ops.services.plans import Actor
 from ops.web.actions.imports import ImportJob
-from tests.web.test_wishes import open_term, preview
+from tests.web.uploads import open_term, preview
 
 HAS_CONFIGURED_ROOMS = True
 ROOMS = "room,seats\nA-1,40\nA-2,70\n"

@@ -17,7 +17,7 @@ from ops.log.reader import committed_batches, open_log_readonly
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
 from tests.process.running_cluster import aulario, wait_for
-from tests.unit.ops.log.test_verify import keep, own_history, signed, store
+from tests.unit.ops.log.node_logs import keep, own_history, signed, store
 from tests.unit.rooms.driver import Driver, replays
 from tests.web.client import Client
 from tests.web.site import Site, Visitor, pages_of

@@ -3,45 +3,16 @@
 from __future__ import annotations
 
 import os
-from itertools import count
 
 import pytest
 
 from projections.rooms.policies.other_times import TeachingHours
 from tests.web.client import Upload
-
-SETTINGS = {"AULARIO_NOW": "2026-10-14 09:00"}
-NUMBERS = count(1)
-ROOMS = "Room,Building,Seats,Equipment\nA-1,A,48,\nA-2,A,120,projector\n"
-COURSES = "Faculty,Course,Students,Hours\n1,History,110,Tu 10-12\n1,Health,101,Tu 10-12\n"
-
-
-@pytest.fixture
-def term(site, tmp_path):
-    name = f"T{next(NUMBERS)}"
-    (tmp_path / "rooms.csv").write_text(ROOMS.replace("A", name))
-    site.run("term", "open", name, "--rooms", tmp_path / "rooms.csv", "--yes")
-    site.run("term", "dates", name, "2026-08-24", "2026-11-13", "--pause", "2026-11-02 Holiday")
-    return name
-
-
-@pytest.fixture
-def import_list(site, term, tmp_path):
-    def send(content=COURSES, code=1):
-        (tmp_path / "list.csv").write_text(content)
-        return site.run("request", "--file", tmp_path / "list.csv", "--term", term, "--yes", code=code)
-
-    return send
-
-
-@pytest.fixture
-def open_denial(browse, term):
-    def open_page(*principals, language="en"):
-        page = browse(f"/hoy?periodo={term}", *principals, language=language)
-        page.click(page.find("#no_room-action"))
-        return page
-
-    return open_page
+from tests.web.denied_sections import COURSES
+from tests.web.denied_sections import SETTINGS as SETTINGS
+from tests.web.denied_sections import import_list as import_list
+from tests.web.denied_sections import open_denial as open_denial
+from tests.web.denied_sections import term as term
 
 
 def take_monday(page):

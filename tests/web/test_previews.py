@@ -6,9 +6,9 @@ from playwright.sync_api import expect
 from tests.process.running_cluster import aulario
 from tests.web.client import Upload
 from tests.web.in_process import in_process_cluster
+from tests.web.registrar import status
 from tests.web.site import Site
-from tests.web.test_term_setup import status
-from tests.web.test_wishes import open_term, preview, send
+from tests.web.uploads import open_term, preview, send
 
 ROOMS = "room,seats,features\nA-1,40,projector\nA-2,70,\nA-3,90,\n"
 COURSES = (

@@ -4,120 +4,22 @@ from __future__ import annotations
 
 import asyncio
 import re
-from dataclasses import replace
 from html import unescape
-from typing import NamedTuple
-from urllib.parse import quote, unquote, urlsplit
 
 import pytest
 from starlette.exceptions import HTTPException
 from starlette.responses import Response
 
-from nodes.config.cluster import single_host_config
 from nodes.config.file import load, render_toml
-from nodes.config.web_proxy import WebConfig
 from ops.cluster.sign_in_codes import create_sign_in_code
-from ops.web.api import app as api_app
-from ops.web.authentication import UserSessions
-from ops.web.live.log_follower import LogFollower
-from ops.web.rooms import app as rooms_app
 from ops.web.rooms.pages.schedules import public_timetable as page_cache
-from ops.web.server import build_asgi_app
-from projections.rooms.commands import Amendment, CorrectPlacements, PlacementChange
 from projections.rooms.domain.meeting_times import parse_meeting_times
-from projections.rooms.domain.requirements import Requirements
 from tests.api.page_routes import routes_of, urls_of
-from tests.unit.rooms.decisions.test_dated_bookings import MONDAY, TERM, TODAY, Campus, on
+from tests.unit.rooms.spring_campus import TODAY, SpringCampus
+from tests.web.public_site import DAY, PublicSite, campus_with
 
-DAY = "2027-03-15"
 WITHOUT_SIGN_IN = {"/entrar", "/entrar/oidc", "/entrar/oidc/callback", "/salir", "/idioma", "/calendario/{code}.ics"}
 """The routes outside /horario that need no session, whether or not the timetable is public."""
-
-
-class Reply(NamedTuple):
-    status: int
-    location: str
-    text: str
-
-
-class PublicSite:
-    """The pages, called in this process by a visitor who has not signed in."""
-
-    def __init__(self, campus, directory, *, is_public=True):
-        config = single_host_config(directory, cluster_id="campus", faculties=2)
-        config = replace(config, term=TERM, security="none", web=WebConfig(public_timetable=is_public))
-        self.campus, self.follower, self.people = campus, LogFollower(config), UserSessions(config, directory)
-        self.parts = [app.build_app(config, directory, self.follower) for app in (rooms_app, api_app)]
-        self.app, _ = build_asgi_app(self.parts, self.people)
-
-    def send(self, url, method="GET", body="", **headers):
-        for batch in self.campus.batches:
-            if batch.first_seq > self.follower.history.seq:
-                self.follower.history.apply(batch)
-        path, query = urlsplit(url)[2:4]
-        headers = {"host": "localhost", "accept-language": "en", "sec-fetch-site": "same-origin"} | headers
-        headers["content-type"] = "application/x-www-form-urlencoded"
-        scope = {
-            "type": "http",
-            "method": method,
-            "scheme": "http",
-            "path": unquote(path),
-            "raw_path": path.encode(),
-            "query_string": quote(query, safe="=&%+:").encode(),
-            "server": ("localhost", 80),
-            "headers": [(name.encode(), value.encode()) for name, value in headers.items()],
-        }
-        incoming, messages = asyncio.Queue(), []
-        incoming.put_nowait({"type": "http.request", "body": body.encode()})
-
-        async def collect(message):
-            messages.append(message)
-
-        asyncio.run(self.app(scope, incoming.get, collect))
-        text = b"".join(message.get("body", b"") for message in messages).decode()
-        return Reply(messages[0]["status"], dict(messages[0]["headers"]).get(b"location", b"").decode(), text)
-
-
-def campus_with(secret, seats):
-    """Return a campus on which only what visitors must not see depends on the arguments."""
-    campus = Campus()
-
-    def request(name, program, *, accept=True, rooms=1, **fields):
-        details = (("contact", secret), ("instructor", f"Dr {secret}"), ("title", fields.pop("title")))
-        requirements = Requirements(**{"hours": MONDAY, "seats": seats, "details": details} | fields)
-        campus.reserve(
-            f"{secret}-{name}",
-            rooms,
-            0,
-            term=TERM,
-            faculty=f"School of {secret}",
-            program=program,
-            program_id=len(campus.batches),
-            fit=requirements,
-            accept=accept,
-        )
-        return 1, f"{secret}-{name}"
-
-    def correct(**fields):
-        campus.do(CorrectPlacements(f"{secret}-{len(campus.batches)}", TERM, f"operator:{secret}", secret, **fields))
-
-    algebra = request("algebra", "Algebra", title="Rings <i>", group="01")
-    botany = request("botany", "Botany", title="Ferns")
-    for number in range(seats):  # these change the numbers of the later requests
-        request(f"denied-{number}", f"{secret} denied", title=f"{secret} denied", rooms=3)
-    chess = request("chess", "Chess", title="Openings", hours=parse_meeting_times(["MO 12:00-13:00"]))
-    drama = request("drama", "Drama", title="Ibsen", hours=parse_meeting_times(["MO 14:00-15:00"]))
-    request("talk", "Talk", title="Open day", hours=(), dates=(("2027-03-16", 600, 660),))
-    correct(changes=(PlacementChange(*botany, "A2", "A3"),), **on(DAY))
-    correct(amendments=(Amendment(*chess, cancels=True),), **on(DAY))
-    correct(changes=(PlacementChange(*drama, "A1", ""),), allow_unplaced=True, **on(DAY))
-    correct(closes=("A2",), **on(DAY))
-    if seats > 5:  # too many for any room
-        correct(amendments=(Amendment(*algebra, seats=77),), allow_unplaced=True)
-    request(
-        "held", f"{secret} held", title=f"{secret} held", hours=parse_meeting_times(["MO 10:00-11:00"]), accept=False
-    )
-    return campus
 
 
 @pytest.fixture(autouse=True)
@@ -244,7 +146,7 @@ def test_new_booking_appears_at_once(site):
 
 
 def test_term_without_dates_or_meeting_times_has_public_pages_too(tmp_path):
-    campus = Campus()
+    campus = SpringCampus()
     campus.reserve("all-week", 1, 0, term="undated", accept=True)
     site = PublicSite(campus, tmp_path)
     for path in ("/horario?", "/horario/semana?aula=A1&", "/horario/semana?programa=Sistemas&"):

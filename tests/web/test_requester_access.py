@@ -2,23 +2,14 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-
 import pytest
-from starlette.routing import Mount, WebSocketRoute
-from websockets.exceptions import ConnectionClosed, InvalidStatus
-from websockets.sync.client import connect
 
-from ops.config.directory import config_in_force
 from ops.errors import USAGE
-from ops.web import process, server
-from ops.web.api.app import ENDPOINTS
-from ops.web.authentication import UserSessions
-from ops.web.live.log_follower import LogFollower
 from tests.api.client import Api
 from tests.api.page_routes import urls_of
 from tests.web.client import URLENCODED, Client
 from tests.web.requesters import ProxyClient, linked_requester, proxied_site
+from tests.web.routes import PARAMETERS, all_routes, websocket_status
 
 ALLOWED = {
     "GET /",
@@ -70,47 +61,11 @@ WITHOUT_SESSION = {
 }
 """The routes that are public or have their own secrets. They treat a requester like a stranger."""
 
-PARAMETERS = defaultdict(lambda: ["1"])
-
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
     with proxied_site(tmp_path_factory.mktemp("c"), with_chat=True) as running:
         yield running
-
-
-def all_routes(site, monkeypatch):
-    """Return the method and path of every route, from the table that the web server builds."""
-    directory, applications = site.cluster.directory, []
-    config = config_in_force(directory)
-    monkeypatch.setattr(server, "add_security_middleware", lambda *_: None)
-    starlette = server.Starlette
-    monkeypatch.setattr(server, "Starlette", lambda **options: applications.append(options) or starlette(**options))
-    parts = process._build_apps(directory, config, LogFollower(config))
-    server.build_asgi_app(parts, UserSessions(config, directory))
-    routes = {f"{endpoint.method} /api{endpoint.path}" for endpoint in ENDPOINTS}
-    for route in [*applications[0]["routes"][1:], *(route for part in parts for route in part.routes)]:
-        if isinstance(route, WebSocketRoute):
-            routes.add(f"WEBSOCKET {route.path}")
-        elif isinstance(route, Mount):
-            assert route.path.startswith("/static")
-        else:
-            routes |= {f"{method} {route.path}" for method in route.methods - {"HEAD"}}
-    return routes
-
-
-def websocket_status(client, path):
-    """Return 101 if a WebSocket sends a frame, or else the code with which it was refused or closed."""
-    headers = {"Cookie": "; ".join(f"{name}={value}" for name, value in client.cookies.items())}
-    origin = client._site_url
-    try:
-        with connect(origin.replace("http", "ws") + path, origin=origin, additional_headers=headers, proxy=None) as ws:
-            ws.recv()
-    except InvalidStatus as refusal:
-        return refusal.response.status_code
-    except ConnectionClosed as closed:
-        return closed.rcvd.code
-    return 101
 
 
 def test_only_the_known_routes_answer_a_requester(site, monkeypatch):

@@ -1,6 +1,6 @@
 """Replacing the sample rooms on the pages. Only a cluster without other rooms can book them."""
 
-from tests.web.test_terms import ROOMS, preview_rooms
+from tests.web.uploads import ROOMS, preview_rooms
 
 
 def test_room_import_replaces_sample_rooms_and_asks_about_renamed_allocated_rooms(site, browse, check_look):

@@ -6,8 +6,8 @@ from urllib.parse import urlencode
 
 from ops.cluster.sign_in_codes import create_sign_in_code
 from ops.web.actions.commands import CommandSender
-from tests.unit.rooms.decisions.test_dated_bookings import TERM, TODAY
-from tests.web.test_public_timetable import PublicSite, campus_with
+from tests.unit.rooms.spring_campus import TERM, TODAY
+from tests.web.public_site import PublicSite, campus_with
 
 
 def test_waiting_page_repeats_a_hold_instead_of_booking_the_rooms(tmp_path, monkeypatch):

@@ -5,10 +5,10 @@ import re
 import pytest
 
 from tests.web.client import Upload
-from tests.web.test_offers import SETTINGS as SETTINGS
-from tests.web.test_offers import import_list as import_list
-from tests.web.test_offers import open_denial as open_denial
-from tests.web.test_offers import term as term
+from tests.web.denied_sections import SETTINGS as SETTINGS
+from tests.web.denied_sections import import_list as import_list
+from tests.web.denied_sections import open_denial as open_denial
+from tests.web.denied_sections import term as term
 
 
 def test_form_spreads_a_request_and_repeats_it(browse, term):

@@ -9,6 +9,7 @@ import pytest
 from aulario import open_log
 from tests.process.running_cluster import aulario
 from tests.web.client import Upload
+from tests.web.registrar import status
 
 ROOMS = b"Room,Seats\nA-1,30\nA-2,100\n"
 NUMBERS = count(1)
@@ -23,11 +24,6 @@ def term(browse):
     page.submit()
     page.submit()
     return name
-
-
-def status(site, term):
-    rules = site.rows("term", "rules", term)[0]["rules"]
-    return rules and (rules["open_to"], rules["published"])
 
 
 def test_terms_that_pages_create_are_drafts(site, browse, term):

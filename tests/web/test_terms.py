@@ -14,18 +14,10 @@ from ops.lists.rooms import read_rooms
 from tests.unit.ops.lists.files import workbook
 from tests.web.client import Upload
 from tests.web.site import Site, Visitor
-
-ROOMS = "Salas 2026\n\nEdificio;Aula;Tipo;Puestos\nNorte;101;Salón;40\nNorte;102;Salón;60\nSur;201;Laboratorio;24\n"
+from tests.web.uploads import ROOMS, preview_rooms
 
 SETTINGS = {"AULARIO_NOW": "2030-12-02"}
 HAS_CONFIGURED_ROOMS = True
-
-
-def preview_rooms(page, term, text):
-    page.goto("/periodos")
-    page.fill("#periodo", term)
-    page.upload("#archivo", Upload("aulas.csv", text.encode("windows-1252")))
-    page.click("Vista previa")
 
 
 def test_term_dates_a_break_and_a_single_date_booking_are_entered_in_forms(site, browse, check_look, tmp_path):

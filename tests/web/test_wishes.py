@@ -9,6 +9,7 @@ from playwright.sync_api import expect
 
 from nodes.rooms.client.request_lists import AT_ONCE_MAX
 from tests.web.client import Upload
+from tests.web.uploads import open_term, preview, send
 
 HAS_CONFIGURED_ROOMS = True
 
@@ -17,26 +18,6 @@ Ciencias;Biología;2;1;
 Ciencias;Física;1;0;30
 Ingeniería;Todo;999;0;
 """
-
-
-def preview(page, text, name="lista.csv", term=None):
-    """Upload a list. One for a named term has no faculty column, and belongs to Ciencias."""
-    page.goto("/pedir/lista")
-    if term is not None:
-        page.select("#periodo", term)
-        page.select("#facultad", "Ciencias")
-    page.upload("#archivo", Upload(name, text.encode("utf-8-sig")))
-    page.click("Vista previa")
-
-
-def send(page, button):
-    page.click(button)
-    assert "La importación terminó" in page.text("#progress")
-
-
-def open_term(site, term, rooms, tmp_path):
-    (tmp_path / "aulas.csv").write_text(rooms)
-    site.run("term", "open", term, "--rooms", tmp_path / "aulas.csv", "--yes")
 
 
 CROSS_LISTED = (

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import os
 import shutil
-import subprocess
-from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
 import pytest
 
 from tests.unit.ops.command import aulario
+from tests.unit.ops.small_disk import disk as disk
+from tests.unit.ops.small_disk import mount
 
 pytestmark = pytest.mark.slow
 
@@ -22,21 +22,6 @@ WRITING = (
     ("keys", "rotate", "server:b", "--dir"),
     ("prometheus", "--write-only", "--dir"),
 )
-
-
-def mount(*arguments: str | Path) -> None:
-    if subprocess.run(["mount", *map(str, arguments)], capture_output=True).returncode:
-        pytest.skip("mounting a small disk is not permitted here")
-
-
-@pytest.fixture
-def disk(tmp_path: Path) -> Iterator[Path]:
-    """Mount a tmpfs of one page."""
-    mount_point = tmp_path / "disk"
-    mount_point.mkdir()
-    mount("-t", "tmpfs", "-o", "size=4k", "tmpfs", mount_point)
-    yield mount_point
-    subprocess.run(["umount", str(mount_point)], check=True)
 
 
 def fill(disk: Path) -> None:

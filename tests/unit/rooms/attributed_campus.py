@@ -7,10 +7,10 @@ from contextlib import contextmanager
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import DirectoryActivated
 from projections.rooms.history.store import RequestHistory
-from tests.unit.rooms.decisions.test_dated_bookings import OPERATOR, Campus
+from tests.unit.rooms.spring_campus import OPERATOR, SpringCampus
 
 
-class AttributedCampus(Campus):
+class AttributedCampus(SpringCampus):
     attribution = None
 
     def __init__(self):

@@ -116,3 +116,13 @@ def request(transaction_id: str, classrooms: int, labs: int, **fields: Any) -> R
         "partial": False,
     } | fields
     return Reserve(transaction_id=transaction_id, classrooms=classrooms, labs=labs, **values)
+
+
+def receipt(driver: Driver, event_type: str, occurrence: int = 0) -> tuple[int, str]:
+    """Return the seq and batch hash of an event."""
+    return [
+        (batch.first_seq + entry.offset, batch.hash.hex())
+        for batch in driver.batches
+        for entry in batch.entries
+        if entry.type == event_type
+    ][occurrence]

@@ -3,36 +3,12 @@
 from __future__ import annotations
 
 import os
-import subprocess
-import sys
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
 
 from es.log.directory_lock import LOCK_FILE, DirectoryLock, is_unlocked, lock_holder_pid
-
-ROOT = Path(__file__).parents[4]
-LOCKING_SCRIPT = (
-    "import sys; from pathlib import Path; from es.log.directory_lock import DirectoryLock; "
-    "lock = DirectoryLock(Path(sys.argv[1])); print(flush=True); input()"
-)
-
-
-@contextmanager
-def held(directory: Path, *arguments: str) -> Iterator[int]:
-    """Lock the directory from another process and yield its pid. `arguments` are appended to its command line."""
-    with subprocess.Popen(
-        [sys.executable, "-c", LOCKING_SCRIPT, str(directory), *arguments],
-        cwd=ROOT,
-        stdin=subprocess.PIPE,
-        stdout=subprocess.PIPE,
-    ) as holder:
-        assert holder.stdout is not None
-        holder.stdout.readline()
-        yield holder.pid
-        holder.kill()
+from tests.unit.es.log.lock_holder import held
 
 
 def test_lock_holder_is_reported_only_while_it_runs(tmp_path: Path) -> None:

@@ -9,7 +9,7 @@ from es.replication.effects import WITNESS
 from es.replication.messages import NO_LEASE_SUFFIX, Beacon, BeaconAck, Granted, Heartbeat, Prevote, Registered
 from es.replication.role_transitions import Role
 from es.replication.witness import SendReply, Witness
-from tests.simulation.test_idle_cluster import BUSY_US, IDLE_US, run_to_phase, start_cluster
+from tests.simulation.idle_cluster import BUSY_US, IDLE_US, run_to_phase, start_cluster
 from tests.unit.es.replication.driver import CLUSTER, TIMING, A, B, Driver, register
 
 REGISTER = register(3, A, A, B, author=f"a.1.1{NO_LEASE_SUFFIX}")

@@ -6,7 +6,7 @@ import pytest
 
 from es.replication.in_sync_set import InSyncChanges
 from tests.unit.es.replication.driver import TIMING, A, B
-from tests.unit.es.replication.test_progress import LATE_US, START_US, C, Primary
+from tests.unit.es.replication.tracked_primary import LATE_US, START_US, C, Primary
 
 
 def start(**options):

@@ -13,7 +13,7 @@ from es.replication.fold import Fold
 from es.testing.example_ledger import Ledger
 from nodes.replication.snapshots import early, manager
 from nodes.replication.snapshots.early import QUIET_S, EarlySnapshotSchedule
-from tests.unit.nodes.replication.test_snapshots_from_memory import COMMITTED, open_server
+from tests.unit.nodes.replication.snapshot_server import COMMITTED, open_server
 
 
 @pytest.mark.parametrize(

@@ -17,7 +17,7 @@ from es.log.lmdb_log import LmdbLog
 from es.log.memory import MemoryLog
 from es.replication.effects import PersistWrite
 from nodes.replication.log_writer import LogWriter, merge_writes
-from tests.unit.es.replication.test_batch_chain import BATCHES, grow
+from tests.unit.es.replication.batches import BATCHES, grow
 from tests.waiting import WITHIN_S
 
 

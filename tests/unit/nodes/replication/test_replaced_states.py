@@ -8,7 +8,7 @@ import weakref
 import pytest
 
 from nodes.replication.replaced_states import ReplacedStateCollector
-from tests.unit.es.replication.test_application_failures import BUGS, accept, note, notes_of, primary, submit
+from tests.unit.es.replication.faulty_application import BUGS, accept, note, notes_of, primary, submit
 
 pytestmark = pytest.mark.slow
 

@@ -5,7 +5,7 @@ import select
 import pytest
 
 from nodes.process.loop import read_clock
-from tests.unit.nodes.transport.test_reopen_on_key_change import running as running
+from tests.unit.nodes.running_process import running as running
 
 
 @pytest.mark.parametrize("running", ["server"], indirect=True)

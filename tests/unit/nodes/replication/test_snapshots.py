@@ -14,9 +14,6 @@ from typing import Any
 
 import pytest
 
-from es.codec import LogEntry, encode_batch
-from es.log.base import EMPTY, LogWrite, NodeIdentity
-from es.log.chain_rules import head_of
 from es.log.lmdb_log import LmdbLog
 from es.log.snapshot import SnapshotUnusable, catch_up
 from es.replication.digests import SNAPSHOT_EVENTS
@@ -31,11 +28,9 @@ from nodes.replication.snapshots.files import SnapshotFiles
 from nodes.replication.snapshots.manager import SnapshotManager
 from nodes.replication.snapshots.writer_process import SnapshotJob
 from tests.process.ledger_server import ROLES, LedgerFront
+from tests.unit.nodes.replication.snapshot_server import APPLICATION, CREDITS, ForgetfulLedger, write_log
 from tests.unit.nodes.signers import create_keys
 from tests.unit.ops.command import REPOSITORY
-
-CREDITS = 30
-APPLICATION = Application(Ledger(), LedgerFront, ROLES)
 
 
 class OtherLedger(Ledger):
@@ -43,17 +38,6 @@ class OtherLedger(Ledger):
 
     def fresh(self) -> OtherLedger:
         return OtherLedger()
-
-
-def write_log(path: Path, amount: int = 1) -> None:
-    """Write a log with one credit per batch. The last batch is not committed."""
-    with closing(LmdbLog.create(path, NodeIdentity("campus", "a", "1"))) as log:
-        head, batches = EMPTY, []
-        for number in range(CREDITS):
-            entry = LogEntry(0, Ledger.name, "Credited", 1, "client", f"credit {number}", (amount,))
-            batches.append(encode_batch(1, head.seq + 1, head.hash, number, [entry]))
-            head = head_of(batches[-1])
-        log.write(LogWrite(batches, commit_seq=CREDITS - 1))
 
 
 @pytest.fixture
@@ -173,16 +157,6 @@ def test_only_a_snapshot_of_this_log_and_server_is_used(
     assert snapshots_of(config).state(log).seq == 0
     log.close()
     snapshots_of(config).open_log().close()
-
-
-class ForgetfulLedger(Ledger):
-    """An application whose `restore` omits the request ids."""
-
-    def fresh(self) -> ForgetfulLedger:
-        return ForgetfulLedger()
-
-    def restore(self, plain: Any) -> None:
-        self.total = plain[0]
 
 
 @pytest.mark.slow

@@ -26,7 +26,7 @@ from nodes.transport.unread_data_limit import (
     UnreadDataLimiter,
     unread_bytes_max,
 )
-from tests.unit.nodes.transport.test_listener import FACULTY, NAMES, OTHER, SERVER, ListenerHarness
+from tests.unit.nodes.transport.listener_harness import FACULTY, NAMES, OTHER, SERVER, ListenerHarness
 from tests.unit.nodes.transport.zmtp import MORE, connect, frame
 
 HarnessFactory = Callable[..., ListenerHarness]

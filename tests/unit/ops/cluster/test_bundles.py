@@ -2,56 +2,30 @@
 
 import shutil
 from contextlib import ExitStack, closing
-from pathlib import Path
 
 import pytest
 
 from es.log.lmdb_log import LmdbLog
 from nodes.config.cluster import http_address
-from nodes.keys.allow_list import AllowList
-from nodes.keys.secret_keys import stored_secrets
 from nodes.process.exporter import HttpExporter, build_registry
 from nodes.replication.datadir import load_rebuild_challenge
-from nodes.rooms.principals import KINDS
 from ops.cluster.session_key import read_session_key
 from ops.config.directory import load_next_start_config
 from ops.lab.scratch_directory import find_free_base_port
+from tests.unit.ops.cluster.machine_homes import (
+    FORMAT_1,
+    WITNESS,
+    A,
+    B,
+    allowed_in,
+    assert_refused,
+    files_in,
+    run,
+    secrets_in,
+)
 from tests.unit.ops.command import aulario
 
 pytestmark = pytest.mark.slow
-
-A, B, WITNESS = (f"--machine={name}=127.0.0.{number}" for name, number in (("a", 11), ("b", 12), ("witness", 13)))
-FORMAT_1 = Path(__file__).with_name("format-1.bundle")
-"""The witness's bundle of a cluster that never ran."""
-
-
-def run(home, *arguments):
-    result = aulario(*arguments, cwd=home)
-    assert result.returncode == 0, result.stderr
-    return result
-
-
-def files_in(directory):
-    return {path: path.is_file() and path.read_bytes() for path in directory.rglob("*") if "lock" not in path.name}
-
-
-def assert_refused(home, arguments, message):
-    before = files_in(home)
-    result = aulario(*arguments, cwd=home)
-    assert result.returncode != 0
-    assert message in " ".join(result.stderr.split())
-    after = files_in(home)
-    changed = {path.name for path in before.keys() | after.keys() if before.get(path) != after.get(path)}
-    # A failed backup records its error, so that `status` can report it.
-    assert changed == ({"backup-status.json"} if arguments[0] == "backup" else set())
-
-
-def secrets_in(directory):
-    return {str(secret.public.principal): secret.public for secret in stored_secrets(directory / "keys", KINDS)}
-
-
-def allowed_in(directory):
-    return set(AllowList(directory / "keys").all())
 
 
 @pytest.fixture(scope="module")

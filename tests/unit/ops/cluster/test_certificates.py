@@ -16,7 +16,7 @@ from ops.config.directory import load_next_start_config
 from ops.config.machines import config_with_hosts
 from ops.web.https import ReloadingCertificate, open_https_listener
 from tests.certificates import write_certificate
-from tests.unit.ops.cluster.test_bundles import FORMAT_1, WITNESS, A, B, assert_refused, files_in, run
+from tests.unit.ops.cluster.machine_homes import FORMAT_1, WITNESS, A, B, assert_refused, files_in, run
 
 HOSTS = "127.0.0.11", "127.0.0.12"
 HTTPS = "--certificate", "rooms.pem", "--key", "rooms.key"

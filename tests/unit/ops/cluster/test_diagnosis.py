@@ -15,7 +15,7 @@ from ops.cluster import diagnosis as package
 from ops.cluster.diagnosis.verdict import _load_texts, diagnose, why_not_ready
 from ops.cluster.status_polling import process_entries, process_label
 from projections.rooms.directory.format_levels import NEWEST_LEVEL
-from tests.unit.ops.text.test_translations import fields
+from tests.unit.ops.text.placeholders import fields
 
 RECORDINGS = Path(__file__).with_name("observations")
 EXPECTED = {

@@ -12,9 +12,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-import click
 import pytest
-from click.testing import CliRunner, Result
 
 from nodes.keys.file_permissions import KeysUntrusted
 from nodes.keys.public_keys import add_to_allow_list, new_keys, public_directory, public_key_file_name, save_public_key
@@ -22,25 +20,13 @@ from nodes.keys.secret_keys import load_secret
 from nodes.rooms.client.position import NoPosition, ask_position
 from nodes.rooms.principals import faculty, principal, server
 from ops.chat.bootstrap import create_and_allow_keys
-from ops.cli import cli
-from ops.commands.terminal.exit_codes import run_and_exit
 from ops.config.directory import config_in_force
 from tests.unit.ops.command import REPOSITORY, json_lines
 from tests.unit.ops.command import aulario as run_command
+from tests.unit.ops.in_process_command import aulario
 from tests.waiting import WITHIN_S
 
 pytestmark = pytest.mark.slow
-
-
-def aulario(*arguments: str | Path, answer: str | None = None) -> Result:
-    """Run a command in this process."""
-
-    @click.command(context_settings={"ignore_unknown_options": True})
-    @click.argument("words", nargs=-1, type=click.UNPROCESSED)
-    def main(words: tuple[str, ...]) -> None:
-        run_and_exit(lambda: cli.main(words, prog_name="aulario", standalone_mode=False))
-
-    return CliRunner().invoke(main, [*map(str, arguments)], input=answer)
 
 
 @pytest.fixture

@@ -17,7 +17,7 @@ from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import FormatLevelRaised, KeyRevoked
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
-from tests.unit.ops.cluster.test_bundles import WITNESS, A, B, allowed_in, assert_refused, run, secrets_in
+from tests.unit.ops.cluster.machine_homes import WITNESS, A, B, allowed_in, assert_refused, run, secrets_in
 from tests.unit.ops.command import aulario
 from tests.unit.rooms.driver import Driver
 

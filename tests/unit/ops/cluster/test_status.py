@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from ops.commands.cluster.status import _role_csv_field, _table_rows
-from tests.unit.es.log.test_directory_lock import held
+from tests.unit.es.log.lock_holder import held
 from tests.unit.ops.command import aulario
 
 

@@ -11,7 +11,7 @@ from ops.lists.list_options import ListOptions
 from ops.lists.requests import read_list
 from projections.rooms.domain.meeting_times import format_hours_compactly
 from projections.rooms.domain.term_calendar import TermCalendar
-from tests.unit.ops.lists.test_exam_lists import read, results, warnings
+from tests.unit.ops.lists.exam_rows import read, results, warnings
 
 FOUR_TUESDAYS = "10-15 18:00-20:00, 10-22 18:00-20:00, 10-29 18:00-20:00, 11-05 18:00-20:00"
 

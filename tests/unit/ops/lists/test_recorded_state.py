@@ -4,7 +4,7 @@ import pytest
 
 from ops.services.imports.recorded_state import RecordedState
 from tests.laws.campus import TERM
-from tests.laws.test_laws import SAVED, replay_saved
+from tests.laws.saved_histories import SAVED, replay_saved
 
 
 def describe(state, term):

@@ -13,7 +13,7 @@ from ops.lists.list_options import ListOptions
 from ops.services.imports.list_import import with_list_choices
 from ops.services.imports.term_for_import import term_details
 from tests.laws.campus import opened_campus, run_command
-from tests.unit.ops.lists.test_section_list_parser import ROW, parse
+from tests.unit.ops.lists.api_rows import ROW, parse
 from tests.unit.rooms.planning.campus import TERM
 from tests.unit.rooms.planning.registrar import FACULTIES, Registrar
 

@@ -2,23 +2,11 @@
 
 from __future__ import annotations
 
-from datetime import date
-
-import msgspec
 import pytest
 
 from es.name_validation import is_name
-from ops.lists.requests import TermDetails
 from ops.services.bookings.new_requests import validate_details
-from ops.services.imports.section_list_parser import SectionList, parse_section_list
-from projections.rooms.domain.term_calendar import TermCalendar
-
-FALL = TermDetails(TermCalendar(date(2030, 9, 2), date(2030, 12, 20)))
-ROW = {"faculty": 1, "program": "Art", "group": "A", "hours": "Mo 8-10"}
-
-
-def parse(*rows):
-    return parse_section_list(msgspec.convert({"sections": rows}, SectionList).sections, "2030-2", {1: "Science"}, FALL)
+from tests.unit.ops.lists.api_rows import ROW, parse
 
 
 @pytest.mark.parametrize(

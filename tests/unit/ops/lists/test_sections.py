@@ -13,19 +13,7 @@ from ops.lists.requests import RequestImport, read_list
 from projections.rooms.domain.meeting_times import hour_texts, week_texts
 from projections.rooms.domain.requirements import ANY
 from tests.unit.ops.lists.files import workbook
-
-
-def read(text: str, **options: Any) -> RequestImport:
-    return read_list(text.encode(), ListOptions("2026-2", {1: "Ingeniería"}, faculty_id=1, **options))
-
-
-def sections(result: RequestImport) -> list[tuple[str, str, str]]:
-    """Return the program, section and meeting times of each request."""
-    requirements_list = [(request.program, request.fit or ANY) for request in result.requests]
-    return [
-        (program, requirements.group, ", ".join(hour_texts(requirements.hours)))
-        for program, requirements in requirements_list
-    ]
+from tests.unit.ops.lists.undated_lists import read, sections
 
 
 @pytest.mark.parametrize(

@@ -10,22 +10,12 @@ import pytest
 from es.name_validation import is_name
 from ops.config.catalog_file import format_catalog_csv, load_catalog
 from ops.lists.files.diagnostics import InvalidImportFile
-from ops.lists.list_options import ListOptions
-from ops.lists.requests import read_list
 from ops.lists.rooms import read_rooms
 from ops.text.output_formats import write_csv
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import week_texts
 from tests.unit.ops.lists.files import open_document, workbook
-from tests.unit.ops.lists.test_sections import read, sections
-
-
-def read_file(data, **options):
-    return read_list(data, ListOptions("2026-2", {1: "Ingeniería"}, faculty_id=1, **options))
-
-
-def notes(result, code):
-    return [note.lines for note in result.notes if note.code == code]
+from tests.unit.ops.lists.undated_lists import notes, read, read_file, sections
 
 
 def workbook_with_formats(rows, *cells):

@@ -9,8 +9,7 @@ from ops.lists.list_options import ListOptions
 from ops.lists.requests import read_list
 from ops.lists.rooms import read_rooms
 from tests.unit.ops.lists.files import workbook
-from tests.unit.ops.lists.test_sections import read, sections
-from tests.unit.ops.lists.test_spreadsheet_cells import notes, read_file
+from tests.unit.ops.lists.undated_lists import notes, read, read_file, sections
 
 FACULTIES = {1: "Ingeniería", 2: "Ciencias"}
 

@@ -10,8 +10,8 @@ from projections.rooms.directory.events import FormatLevelRaised
 from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.domain.attribution import COMMAND, Attribution
 from tests.unit.ops.command import aulario, aulario_in_terminal, json_lines
-from tests.unit.ops.log.test_replay_command import store
-from tests.unit.rooms.decisions.test_dated_bookings import OPERATOR, TERM, Campus, on
+from tests.unit.ops.log.stored_timetable import store
+from tests.unit.rooms.spring_campus import OPERATOR, TERM, SpringCampus, on
 
 PEOPLE = ("berta", "carla", "diego", "elena")
 MONDAY, NEXT_MONDAY = on("2027-03-08"), on("2027-03-15")
@@ -27,7 +27,7 @@ def amend(**values):
 
 def log_with(directory, corrections, people=PEOPLE):
     """Book A1, and let each person make one correction. Return the log, the booking's event, and each one's batch."""
-    campus, batches = Campus(), {}
+    campus, batches = SpringCampus(), {}
     campus.do(ChangeDirectory("level", FormatLevelRaised(NEWEST_LEVEL), OPERATOR))
     campus.book("algebra", seats=15)
     booked_seq = campus.batches[-1].last_seq

@@ -17,6 +17,7 @@ from nodes.replication.datadir import rebuild
 from ops.config.directory import config_in_force
 from ops.log.reader import open_log_readonly
 from tests.unit.ops.command import WITHOUT_ROOT_FILE_ACCESS, aulario, json_lines
+from tests.unit.ops.log.node_logs import append, shorten
 from tests.unit.ops.log.remote_host import move_to_another_machine
 
 pytestmark = pytest.mark.slow
@@ -410,29 +411,6 @@ def test_invalid_receipt_line_is_reported_with_its_number(history: Path, line: b
     process = aulario("audit", "check", "--dir", history, "--receipts", file)
     message = "not UTF-8" if line == b"\xff\xfe" else "not a result"
     assert (process.returncode, f"line 2: {message}" in process.stderr) == (2, True), process.stderr
-
-
-def shorten(directory: Path, keeps_events: bool = False) -> None:
-    """Truncate a log before transaction t1's confirmation, as if its server had died then.
-
-    With `keeps_events`, keep the later events but leave them uncommitted.
-    """
-    with open_log_readonly(directory) as log:
-        batches = list(log.batches())
-    last = next(i for i, batch in enumerate(batches) if any(entry.type == "Confirmed" for entry in batch.entries))
-    shutil.rmtree(directory)
-    assert aulario("init", "--dir", directory.parent).returncode == 0
-    shorter = LmdbLog.open(directory)
-    shorter.write(LogWrite(batches if keeps_events else batches[:last], commit_seq=batches[last - 1].last_seq))
-    shorter.close()
-
-
-def append(directory: Path, *entries: LogEntry) -> None:
-    log = LmdbLog.open(directory)
-    head = log.head()
-    batch = encode_batch(head.epoch, head.seq + 1, head.hash, head.ts_us + 1, entries)
-    log.write(LogWrite([batch], commit_seq=batch.last_seq))
-    log.close()
 
 
 def test_audit_finds_a_transaction_confirmed_twice_and_logs_that_differ(history: Path) -> None:

@@ -10,7 +10,7 @@ import pytest
 
 from es.log.lmdb_log import LmdbLog
 from tests.unit.ops.command import REPOSITORY, aulario, json_lines
-from tests.unit.ops.log.test_command import append, shorten
+from tests.unit.ops.log.node_logs import append, shorten
 
 
 def last_entry(data_dir):

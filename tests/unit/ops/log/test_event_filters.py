@@ -28,7 +28,8 @@ from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.event_log import EventLogReader
 from tests.replay.kept_logs import full_history
 from tests.unit.ops.command import aulario, json_lines
-from tests.unit.ops.log.test_replay_command import C1, RELEASED_SEQ, SWAPPED_SEQ, store, timetable
+from tests.unit.ops.log.node_logs import export
+from tests.unit.ops.log.stored_timetable import C1, RELEASED_SEQ, SWAPPED_SEQ, store, timetable
 from tests.unit.rooms.directory.office import Office
 
 pytestmark = pytest.mark.slow
@@ -52,12 +53,6 @@ def batches():
 @pytest.fixture(scope="module")
 def log(tmp_path_factory, batches):
     return store(tmp_path_factory.mktemp("filters") / "log", batches)
-
-
-def export(log, *options):
-    result = aulario("log", "export", log, *options)
-    assert result.returncode == 0, result.stderr
-    return json_lines(result.stdout)
 
 
 @pytest.mark.parametrize("language", LANGUAGES)

@@ -14,11 +14,11 @@ from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.requirements import Requirements
 from tests.unit.ops.command import aulario
-from tests.unit.ops.log.test_event_filters import export
-from tests.unit.ops.log.test_replay_command import store
-from tests.unit.ops.web.rooms.test_log_filters import listed_events
-from tests.unit.ops.web.test_dated_views import Site, set_clock  # noqa: F401
-from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, MONDAY, OPERATOR, TERM, TODAY, Campus, on
+from tests.unit.ops.log.node_logs import export
+from tests.unit.ops.log.stored_timetable import store
+from tests.unit.ops.web.dated_site import Site, listed_events
+from tests.unit.ops.web.dated_site import set_clock as set_clock
+from tests.unit.rooms.spring_campus import FROM_TODAY, MONDAY, OPERATOR, TERM, TODAY, SpringCampus, on
 
 pytestmark = pytest.mark.slow
 
@@ -26,7 +26,7 @@ pytestmark = pytest.mark.slow
 @pytest.fixture
 def site(tmp_path):
     """Return a site with its `log`, whose `steps` has the name of the step that ended with each event."""
-    campus, first, second = Campus(), Attribution(import_id="first"), Attribution(import_id="second")
+    campus, first, second = SpringCampus(), Attribution(import_id="first"), Attribution(import_id="second")
     campus.do(ChangeDirectory("level", FormatLevelRaised(NEWEST_LEVEL), OPERATOR))
     reserve = partial(campus.reserve, classrooms=1, labs=0, term=TERM, attribution=first)
     amendments = Amendment(1, "algebra", seats=9), Amendment(1, "late", name="Choir")

@@ -17,14 +17,14 @@ from ops.log.log_source import LogSource
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import FormatLevelRaised, TimeZoneChosen
 from projections.rooms.history.store import RequestHistory
-from tests.unit.ops.log.test_replay_command import store
-from tests.unit.rooms.decisions.test_dates import MO_WE, Campus
+from tests.unit.ops.log.stored_timetable import store
+from tests.unit.rooms.fall_campus import MO_WE, FallCampus
 
 pytestmark = pytest.mark.slow
 
 
 def book_sections(count, rooms="A-{}"):
-    campus = Campus(*[40] * count, name=rooms)
+    campus = FallCampus(*[40] * count, name=rooms)
     for number in range(count):
         campus.book(f"section-{number}-", *MO_WE)
     return campus.batches
@@ -104,7 +104,7 @@ def test_past_meetings_follow_a_log_that_grows_and_is_then_restored(tmp_path, ba
 
 
 def test_restore_of_a_log_without_a_zone_ends_the_logged_zone(tmp_path):
-    campus = Campus(40)
+    campus = FallCampus(40)
     campus.book("Algebra", *MO_WE)
     backup = list(campus.batches)
     for name, record in (("level", FormatLevelRaised(4)), ("zone", TimeZoneChosen("Pacific/Marquesas"))):

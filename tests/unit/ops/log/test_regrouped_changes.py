@@ -8,7 +8,7 @@ import pytest
 
 from tests.laws.campus import OPENING_TIME, opened_campus, run_command
 from tests.unit.ops.command import aulario, aulario_in_terminal, json_lines
-from tests.unit.ops.log.test_replay_command import store
+from tests.unit.ops.log.stored_timetable import store
 
 pytestmark = pytest.mark.slow
 

@@ -10,8 +10,8 @@ from es.log.signed_checkpoint import sign
 from nodes.keys import principals
 from nodes.keys.secret_keys import load_secret
 from tests.unit.ops.command import aulario
+from tests.unit.ops.log.node_logs import batches_of, keep, signed
 from tests.unit.ops.log.remote_host import move_to_another_machine
-from tests.unit.ops.log.test_verify import batches_of, keep, signed
 
 pytestmark = pytest.mark.slow
 

@@ -4,23 +4,20 @@ from __future__ import annotations
 
 import json
 import shutil
-from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from es.codec import Batch
 from es.log.base import LogWrite, NodeIdentity
 from es.log.chain_rules import head_of
 from es.log.lmdb_log import LmdbLog
-from es.log.signed_checkpoint import Checkpoint, SignedCheckpoint, checkpoint_at, sign
+from es.log.signed_checkpoint import Checkpoint, SignedCheckpoint, sign
 from nodes.keys import principals
 from nodes.keys.key_management import rotate_keys
 from nodes.keys.public_keys import add_to_allow_list, new_keys
 from nodes.keys.secret_keys import load_secret, save_secret
-from nodes.replication.signed_checkpoints import files as checkpoint_files
-from nodes.replication.signed_checkpoints.files import encode_record, history_path, newest_checkpoints_path
+from nodes.replication.signed_checkpoints.files import history_path
 from nodes.replication.snapshots.files import SnapshotFiles
 from ops.config.application_lookup import create_empty_projections
 from ops.config.directory import config_in_force
@@ -28,47 +25,9 @@ from ops.log.checkpoint_text import checkpoint_to_json
 from ops.log.reader import open_log_readonly
 from tests.contract.chains import chain
 from tests.unit.ops.command import aulario
+from tests.unit.ops.log.node_logs import batches_of, keep, own_history, signed, store
 
 pytestmark = pytest.mark.slow
-
-
-def batches_of(data: Path) -> list[Batch]:
-    with open_log_readonly(data) as log:
-        return list(log.batches())
-
-
-def signed(directory: Path, batch: Batch, node: str = "a", incarnation: str | None = None) -> SignedCheckpoint:
-    """Return a checkpoint for a batch, signed by a server."""
-    with open_log_readonly(directory / f"server-{node}") as log:
-        owner = log.identity
-    seed = load_secret(directory / "keys", principals.server(node)).signing_seed
-    assert seed is not None
-    checkpoint = checkpoint_at(owner, head_of(batch))
-    return sign(seed, checkpoint._replace(incarnation=incarnation or owner.incarnation))
-
-
-def keep(directory: Path, checkpoint: SignedCheckpoint) -> None:
-    checkpoint_files.replace(
-        newest_checkpoints_path(directory, checkpoint.checkpoint.node), [checkpoint], durable=False
-    )
-
-
-def own_history(directory: Path, *checkpoints: SignedCheckpoint) -> None:
-    checkpoint_files.append(
-        history_path(directory / "server-a"), b"".join(map(encode_record, checkpoints)), durable=False
-    )
-
-
-def store(data: Path, batches: Sequence[Batch]) -> None:
-    """Replace a log with one that has the same identity and the given batches."""
-    with open_log_readonly(data) as log:
-        owner = log.identity
-    for file in ("data.mdb", "last_write", "lock.mdb"):
-        (data / file).unlink(missing_ok=True)
-    log = LmdbLog.create(data, owner)
-    if batches:
-        log.write(LogWrite(batches, commit_seq=batches[-1].last_seq))
-    log.close()
 
 
 def verify(directory: Path, *options: object) -> tuple[int, dict[str, Any]]:

@@ -14,7 +14,7 @@ from projections.rooms.commands import Amendment, OpenTerm, Release
 from projections.rooms.history.booking import BookingStep
 from tests.unit.ops.command import aulario, aulario_in_terminal
 from tests.unit.rooms.attributed_campus import AttributedCampus
-from tests.unit.rooms.decisions.test_dated_bookings import OPERATOR, ROOMS, TERM, TODAY, on
+from tests.unit.rooms.spring_campus import OPERATOR, ROOMS, TERM, TODAY, on
 
 MOVE = "A2 instead of A1, March 15"
 

@@ -4,24 +4,14 @@ from __future__ import annotations
 
 import re
 import tomllib
-from collections.abc import Iterator, Mapping
 from importlib import resources
-from typing import Any
 
 import pytest
 
 from ops.lists.files.diagnostics import TERMINAL_TEMPLATES, UNUSABLE_ANSWERS, WARNINGS, Diagnostic
 from ops.text.translations import LANGUAGES, get_translations
 from projections.rooms.queries.room_status import STATES
-
-
-def fields(tables: Mapping[str, Any], path: str = "") -> Iterator[tuple[str, frozenset[str]]]:
-    """Yield each text's key and placeholders. The plural forms of a text count as one text."""
-    for name, value in tables.items():
-        if isinstance(value, dict) and not value.keys() <= {"none", "one", "other"}:
-            yield from fields(value, f"{path}{name}.")
-        else:
-            yield f"{path}{name}", frozenset(re.findall(r"\{(\w+)\}", str(value)))
+from tests.unit.ops.text.placeholders import fields
 
 
 def test_all_languages_have_the_same_texts_with_the_same_fields() -> None:

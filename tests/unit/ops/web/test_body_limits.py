@@ -23,8 +23,9 @@ from ops.web.forms import FORM_BYTES_MAX
 from ops.web.rooms import app as rooms_app
 from ops.web.server import render_template
 from projections.rooms.domain.limits import DETAILS_MAX, ROOMS_MAX
-from tests.unit.ops.web.test_dated_views import Site, set_clock  # noqa: F401 - an automatic fixture
-from tests.unit.rooms.decisions.test_dated_bookings import TERM, Campus
+from tests.unit.ops.web.dated_site import Site
+from tests.unit.ops.web.dated_site import set_clock as set_clock
+from tests.unit.rooms.spring_campus import TERM, SpringCampus
 
 CHUNK_BYTES = 65_536
 FORM = {"content-type": "application/x-www-form-urlencoded", "origin": "http://localhost"}
@@ -35,7 +36,7 @@ SIGNED_OUT = {"cookie": "", "authorization": ""}
 
 @pytest.fixture
 def site(tmp_path):
-    return Site(Campus(), tmp_path)
+    return Site(SpringCampus(), tmp_path)
 
 
 def send(site, method, path, body, headers):

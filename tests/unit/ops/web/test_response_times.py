@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from ops.web.response_times import ResponseTimeMiddleware
-from tests.unit.ops.web.test_dated_views import Site, set_clock  # noqa: F401
-from tests.unit.rooms.decisions.test_dated_bookings import Campus
+from tests.unit.ops.web.dated_site import Site
+from tests.unit.ops.web.dated_site import set_clock as set_clock
+from tests.unit.rooms.spring_campus import SpringCampus
 
 
 def test_labels_are_patterns(tmp_path):
-    site = Site(Campus(), tmp_path)
+    site = Site(SpringCampus(), tmp_path)
     site.app = ResponseTimeMiddleware(site.app)
     for path in ("/solicitudes/998", "/solicitudes/999", "/mistyped"):
         site.get(path, 404)

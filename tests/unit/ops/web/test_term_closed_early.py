@@ -17,9 +17,10 @@ from projections.rooms.queries.effects import booking_of
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.timetable import meeting_dates, weekly_timetable
 from projections.rooms.queries.utilization import UtilizationQuery
-from tests.unit.ops.web.test_dated_views import Site, set_clock  # noqa: F401
-from tests.unit.rooms.decisions.test_dated_bookings import OPERATOR, TERM, on
-from tests.unit.rooms.decisions.test_second_level import UpgradedCampus
+from tests.unit.ops.web.dated_site import Site
+from tests.unit.ops.web.dated_site import set_clock as set_clock
+from tests.unit.rooms.spring_campus import OPERATOR, TERM, on
+from tests.unit.rooms.upgraded_campus import UpgradedCampus
 
 MONDAYS = [
     date(2027, 2, 22),

@@ -18,7 +18,7 @@ from projections.rooms.audit.checker import (
 from projections.rooms.commands import CloseTerm, Release
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
-from tests.unit.rooms.driver import Driver
+from tests.unit.rooms.driver import Driver, receipt
 
 Edit = Callable[[list[LogEntry]], list[LogEntry]]
 
@@ -147,16 +147,6 @@ def test_confirmation_after_the_deadline_is_a_violation(driver: Driver) -> None:
         return change(entries, "Expired", 0, type="Confirmed", actor="faculty:1")
 
     assert "expiry" in {violation.rule for violation in check_rooms(rewrite(driver, confirm_late))}
-
-
-def receipt(driver: Driver, event_type: str, occurrence: int = 0) -> tuple[int, str]:
-    """Return the seq and batch hash of an event."""
-    return [
-        (batch.first_seq + entry.offset, batch.hash.hex())
-        for batch in driver.batches
-        for entry in batch.entries
-        if entry.type == event_type
-    ][occurrence]
 
 
 def receipts_with_forgeries(driver: Driver) -> dict[Seen, list[Seen]]:

@@ -24,7 +24,7 @@ from projections.rooms.event_encoding import VERSIONS
 from projections.rooms.replay import VerifiedReplay
 from projections.rooms.state.term import Term
 from projections.rooms.upcast import record_of
-from tests.unit.rooms.decisions.test_dated_bookings import MONDAY, OPERATOR, ROOMS, TERM, TODAY, Campus
+from tests.unit.rooms.spring_campus import MONDAY, OPERATOR, ROOMS, TERM, TODAY, SpringCampus
 
 CALENDAR = TermCalendar(date(2027, 2, 22), date(2027, 4, 9))
 BREAK_MONDAY = "2027-03-22"
@@ -32,7 +32,7 @@ BREAK_MONDAY = "2027-03-22"
 
 @pytest.fixture
 def campus():
-    return Campus()
+    return SpringCampus()
 
 
 def on(day):

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from dataclasses import replace
 from datetime import date
-from itertools import count
 
 import pytest
 
@@ -13,97 +12,33 @@ from projections.rooms.commands import (
     Amendment,
     Change,
     Correct,
-    CorrectPlacements,
     OpenTerm,
     PlacementChange,
     Release,
     RoomPeriod,
-    SetTermDates,
     TermChangeResult,
 )
 from projections.rooms.decisions import replacement_rooms
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import FormatLevelRaised
 from projections.rooms.directory.format_levels import POSITIONS_LEVEL
-from projections.rooms.domain.catalog import Catalog, OwningFaculty, Room
+from projections.rooms.domain.catalog import OwningFaculty, Room
 from projections.rooms.domain.limits import Quotas
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
-from projections.rooms.history.export import EventExporter
-from projections.rooms.history.store import RequestHistory
-from projections.rooms.machine import RoomsMachine
 from projections.rooms.planning.correction_preview import preview_correction
 from projections.rooms.queries.explanations import build_explanation
-from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.requests import RequestQuery
 from projections.rooms.queries.shortfalls import shortfall_of
-from projections.rooms.queries.undo import UndoRefused, inverse_of, last_correction
+from projections.rooms.queries.undo import UndoRefused
 from projections.rooms.queries.utilization import UtilizationQuery
-from tests.unit.rooms.driver import Driver
-
-TERM, ANA = "2025-2", "operator:ana"
-FALL = TermCalendar.from_plain("2026-08-31", "2026-12-18", [("2026-09-07", "2026-09-07", "Labor Day")])
-MO_WE = "MO 08:00-10:00", "WE 08:00-10:00"
-
-
-def october(day):
-    return date(2026, 10, day)
-
-
-TWO_WEEKS = FALL.periods(october(12), october(23))
-
-
-class Campus(Driver):
-    """A term with the dates of FALL, and rooms A-1, A-2 … with these capacities."""
-
-    def __init__(self, *seats, name="A-{}"):
-        rooms = [Room(name.format(number), "classroom", "A", size) for number, size in enumerate(seats, start=1)]
-        super().__init__(RoomsMachine(Catalog.in_given_order(rooms), calendars={TERM: FALL}))
-        self._ids = map(str, count())
-
-    def book(self, name, *hours, seats=30, weeks=(), **fields):
-        requirements = Requirements(seats, hours=parse_meeting_times(hours), weeks=parse_week_ranges(weeks), **fields)
-        self.reserve(name, 1, 0, fit=requirements, program=name, program_id=int(next(self._ids)))
-        return self.accept(name).classrooms
-
-    def command(self, **fields):
-        return CorrectPlacements(next(self._ids), TERM, ANA, "painting")._replace(**fields)
-
-    def correct(self, **fields):
-        return self.do(self.command(**fields))
-
-    def close(self, room, at, **fields):
-        return self.correct(closes=(room,), at=at, changes=tuple(self.query.changes_to_vacate([room], at)), **fields)
-
-    def dates(self, **fields):
-        return self.do(SetTermDates(next(self._ids), TERM, ANA, **fields))
-
-    def undo(self):
-        return self.do(inverse_of(self.history, last_correction(self.history, ANA), next(self._ids), ANA, "undo"))
-
-    @property
-    def history(self):
-        assert check_rooms(self.batches) == []
-        return RequestHistory.of(self.batches)
-
-    @property
-    def query(self):
-        return PlacementQuery(self.history, TERM)
-
-    def days_in(self, name, room):
-        query = self.query
-        meetings = query.meetings(section for section in query.sections if section.program == name)
-        return [meeting.day for meeting in meetings if meeting.room == room]
-
-    def last_export(self):
-        exporter = EventExporter()
-        return [event for batch in self.batches for event in exporter.export_batch(batch)][-1]["body"]
+from tests.unit.rooms.fall_campus import ANA, FALL, MO_WE, TERM, TWO_WEEKS, FallCampus, october
 
 
 def test_a_closure_from_wednesday_to_monday_moves_only_those_meetings():
-    campus = Campus(40, 40)
+    campus = FallCampus(40, 40)
     campus.book("Algebra", *MO_WE)
     campus.close("A-1", FALL.periods(october(14), october(19)))
     assert campus.days_in("Algebra", "A-2") == [october(14), october(19)]
@@ -112,7 +47,7 @@ def test_a_closure_from_wednesday_to_monday_moves_only_those_meetings():
 
 
 def test_section_returns_to_its_room_after_a_two_week_closure():
-    campus = Campus(40, 40)
+    campus = FallCampus(40, 40)
     campus.book("Algebra", *MO_WE)
     campus.close("A-1", TWO_WEEKS)
     assert [(len(period["hours"]), period["weeks"]) for period in campus.last_export()["at"]] == [
@@ -127,7 +62,7 @@ def test_section_returns_to_its_room_after_a_two_week_closure():
 
 
 def test_short_closure_moves_only_the_overlapping_meeting():
-    campus = Campus(40, 40)
+    campus = FallCampus(40, 40)
     campus.book("Algebra", "TU 08:00-10:00", "TU 10:00-11:00")
     campus.close("A-1", FALL.periods(october(13), october(13), parse_meeting_times(["TU 09:00-09:30"])))
     assert [meeting[1:4] for meeting in campus.query.meetings_on(october(13))] == [(480, 600, "A-2"), (600, 660, "A-1")]
@@ -136,7 +71,7 @@ def test_short_closure_moves_only_the_overlapping_meeting():
 
 
 def test_closed_room_is_not_bookable_on_a_holiday():
-    campus = Campus(40, 40)
+    campus = FallCampus(40, 40)
     campus.book("Algebra", *MO_WE)
     campus.close("A-1", FALL.periods(date(2026, 9, 7), date(2026, 9, 11)))
     assert campus.days_in("Algebra", "A-2") == [date(2026, 9, 9)]
@@ -144,7 +79,7 @@ def test_closed_room_is_not_bookable_on_a_holiday():
 
 
 def test_term_break_cannot_be_removed_if_an_exam_would_then_collide_with_a_class():
-    campus = Campus(40)
+    campus = FallCampus(40)
     campus.book("Algebra", *MO_WE)
     assert campus.book("Too early", MO_WE[0], weeks=["1"]) == ()
     assert campus.book("Exam", MO_WE[0], weeks=["2"]) == ("A-1",)
@@ -153,7 +88,7 @@ def test_term_break_cannot_be_removed_if_an_exam_would_then_collide_with_a_class
 
 
 def test_temporarily_closed_room_is_not_suggested_as_a_remedy():
-    campus = Campus(40)
+    campus = FallCampus(40)
     campus.dates()
     campus.close("A-1", TWO_WEEKS)
     assert campus.book("Algebra", *MO_WE) == ()
@@ -164,7 +99,7 @@ def test_temporarily_closed_room_is_not_suggested_as_a_remedy():
 
 
 def test_swap_of_one_weekly_meeting_leaves_the_other_meetings_in_place():
-    campus = Campus(40, 40)
+    campus = FallCampus(40, 40)
     campus.book("Algebra", "MO 12:00-13:00", "WE 12:00-13:00")
     campus.book("Biology", "MO 12:00-13:30", "FR 12:00-13:00")
     swap = Change(1, "Algebra", "A-1", "A-2"), Change(1, "Biology", "A-2", "A-1")
@@ -178,7 +113,7 @@ def test_swap_of_one_weekly_meeting_leaves_the_other_meetings_in_place():
 
 
 def test_a_section_that_outgrows_its_room_keeps_it_until_a_larger_one_is_free():
-    campus = Campus(40, 70)
+    campus = FallCampus(40, 70)
     campus.book("Algebra", *MO_WE)
     campus.book("Biology", *MO_WE)
     enlargement = (Amendment(1, "Algebra", seats=62),)
@@ -194,7 +129,7 @@ def test_a_section_that_outgrows_its_room_keeps_it_until_a_larger_one_is_free():
 
 
 def test_amendment_to_hours_without_a_free_room_is_refused():
-    campus = Campus(40)
+    campus = FallCampus(40)
     campus.book("Algebra", *MO_WE)
     campus.book("Biology", "FR 08:00-10:00")
     state_before = campus.machine.to_plain()
@@ -206,7 +141,7 @@ def test_amendment_to_hours_without_a_free_room_is_refused():
 
 
 def test_a_section_without_a_room_gets_one_at_its_new_hours():
-    campus = Campus(40)
+    campus = FallCampus(40)
     campus.book("Algebra", *MO_WE)
     campus.correct(changes=(Change(1, "Algebra", "A-1", ""),))
     campus.book("Biology", *MO_WE)
@@ -215,7 +150,7 @@ def test_a_section_without_a_room_gets_one_at_its_new_hours():
 
 
 def test_all_week_allocation_can_be_moved_for_one_day():
-    campus = Campus(40, 40)
+    campus = FallCampus(40, 40)
     campus.book("Office")
     campus.correct(changes=(Change(1, "Office", "A-1", None),), at=FALL.periods(october(14), october(14)))
     assert campus.days_in("Office", "A-2") == [october(14)]
@@ -223,7 +158,7 @@ def test_all_week_allocation_can_be_moved_for_one_day():
 
 
 def test_correction_based_on_stale_placements_is_refused():
-    campus = Campus(40, 40, 40)
+    campus = FallCampus(40, 40, 40)
     campus.book("Algebra", *MO_WE)
     campus.book("Biology", "FR 08:00-10:00")
     stale_changes = tuple(campus.query.changes_to_vacate(["A-1"], TWO_WEEKS))
@@ -233,7 +168,7 @@ def test_correction_based_on_stale_placements_is_refused():
 
 
 def test_closure_relocates_meetings_by_date_and_leaves_the_rest_unplaced():
-    campus = Campus(40, 40)
+    campus = FallCampus(40, 40)
     campus.book("Algebra", *MO_WE)
     campus.book("Biology", "FR 08:00-10:00")
     campus.book("Exam", MO_WE[1], "FR 08:00-10:00", weeks=["7"])
@@ -256,7 +191,7 @@ def test_closure_relocates_meetings_by_date_and_leaves_the_rest_unplaced():
 
 
 def test_undo_restores_placements_and_closures_unless_a_later_change_conflicts():
-    campus = Campus(40, 40)
+    campus = FallCampus(40, 40)
     campus.book("Algebra", *MO_WE)
     state_before = campus.machine.inventory.terms[TERM].to_plain()
     campus.close("A-1", TWO_WEEKS)
@@ -271,7 +206,7 @@ def test_undo_restores_placements_and_closures_unless_a_later_change_conflicts()
 
 @pytest.mark.parametrize("at", [(), (Period(),), (Period(weeks=parse_week_ranges(["30"])),)])
 def test_closure_for_an_empty_period_is_rejected(at):
-    campus = Campus(40, 40)
+    campus = FallCampus(40, 40)
     campus.book("Algebra", *MO_WE)
     assert campus.correct(closes=("A-2",), at=at).code == "BAD_FIELD"
 
@@ -291,7 +226,7 @@ def test_weeks_start_on_sunday_if_the_term_starts_on_a_sunday():
 
 
 def test_breaks_outside_the_term_and_shifting_week_one_after_a_closure_are_refused():
-    campus = Campus(40)
+    campus = FallCampus(40)
     assert isinstance(campus.dates(pauses=(("2026-11-23", "2026-11-27", "Recess"),)), TermChangeResult)
     assert [pause["name"] for pause in campus.last_export()["pauses"]] == ["Labor Day", "Recess"]
     assert campus.dates(pauses=(("2027-01-01", "2027-01-01", "New Year"),)).code == "BAD_FIELD"
@@ -302,7 +237,7 @@ def test_breaks_outside_the_term_and_shifting_week_one_after_a_closure_are_refus
 
 
 def test_single_date_booking_prevents_shifting_week_one_but_weekly_meetings_do_not():
-    campus = Campus(40)
+    campus = FallCampus(40)
     campus.book("Algebra", *MO_WE)
     assert isinstance(campus.dates(first="2026-08-24"), TermChangeResult)
     campus.book("Exam", "WE 10:00-12:00", weeks=["8"])
@@ -313,7 +248,7 @@ def test_single_date_booking_prevents_shifting_week_one_but_weekly_meetings_do_n
 
 
 def test_audit_reports_a_term_date_change_that_shifts_a_booking(monkeypatch):
-    campus = Campus(40)
+    campus = FallCampus(40)
     campus.book("Exam", "WE 10:00-12:00", weeks=["7"])
     monkeypatch.setattr("projections.rooms.decisions.term_dates._moved_week_one_reason", lambda *_: None)
     campus.dates(first="2026-08-24")
@@ -321,7 +256,7 @@ def test_audit_reports_a_term_date_change_that_shifts_a_booking(monkeypatch):
 
 
 def test_configured_dates_do_not_change_the_receipt_of_opening_a_term():
-    campus = Campus(40)
+    campus = FallCampus(40)
     command = OpenTerm("open", TERM, campus.machine.settings.catalog.rooms, ANA)
     decision = campus.decide(command)
     assert decision.events[decision.reports].type == campus.events()[campus.decide(command).seq - 1].type
@@ -330,11 +265,11 @@ def test_configured_dates_do_not_change_the_receipt_of_opening_a_term():
 
 def test_a_request_outside_the_term_is_refused():
     requirements = Requirements(hours=parse_meeting_times(MO_WE), weeks=parse_week_ranges(["17"]))
-    assert Campus(40).reserve("late", 1, 0, fit=requirements).code == "BAD_FIELD"
+    assert FallCampus(40).reserve("late", 1, 0, fit=requirements).code == "BAD_FIELD"
 
 
 def test_faculty_cannot_move_into_another_facultys_restricted_room():
-    campus = Campus(40)
+    campus = FallCampus(40)
     restricted_room = Room("B-1", "classroom", "B", 40, kept_for=(OwningFaculty(2, "Law"),))
     campus.do(OpenTerm("open", TERM, (*campus.machine.settings.catalog.rooms, restricted_room), ANA))
     campus.book("Algebra", *MO_WE)
@@ -343,7 +278,7 @@ def test_faculty_cannot_move_into_another_facultys_restricted_room():
 
 @pytest.mark.parametrize("at", [None, TWO_WEEKS])
 def test_faculty_cannot_extend_its_use_of_another_facultys_restricted_room(at):
-    campus = Campus(40)
+    campus = FallCampus(40)
     restricted_room = Room("B-1", "classroom", "B", 40, kept_for=(OwningFaculty(2, "Law"),))
     campus.do(OpenTerm("open", TERM, (*campus.machine.settings.catalog.rooms, restricted_room), ANA))
     campus.book("Algebra", *MO_WE)
@@ -364,7 +299,7 @@ def test_faculty_cannot_extend_its_use_of_another_facultys_restricted_room(at):
 
 
 def test_faculty_cannot_add_the_breaks_to_its_use_of_another_facultys_restricted_room():
-    campus = Campus(40)
+    campus = FallCampus(40)
     restricted_room = Room("B-1", "classroom", "B", 40, kept_for=(OwningFaculty(2, "Law"),))
     campus.do(OpenTerm("open", TERM, (*campus.machine.settings.catalog.rooms, restricted_room), ANA))
     campus.book("Algebra", *MO_WE)
@@ -374,7 +309,7 @@ def test_faculty_cannot_add_the_breaks_to_its_use_of_another_facultys_restricted
 
 
 def test_corrections_of_a_faculty_cannot_use_up_the_transaction_quota():
-    campus = Campus(40, 40)
+    campus = FallCampus(40, 40)
     campus.machine.settings = replace(campus.machine.settings, bounds=Quotas(transactions_max=20))
     campus.book("Algebra", *MO_WE)
     replies = [campus.correct(actor="faculty:1", amendments=(Amendment(1, "Algebra", seats),)) for seats in range(20)]
@@ -385,7 +320,7 @@ def test_corrections_of_a_faculty_cannot_use_up_the_transaction_quota():
 
 
 def test_number_of_distinct_time_boundaries_per_room_is_limited():
-    campus = Campus(40, 40, 40)
+    campus = FallCampus(40, 40, 40)
     campus.book("Archive")
 
     def close(slots):
@@ -402,7 +337,7 @@ def test_number_of_distinct_time_boundaries_per_room_is_limited():
 
 def test_the_search_for_rooms_on_single_dates_is_bounded(monkeypatch):
     monkeypatch.setattr(replacement_rooms, "DATE_SEARCHES_MAX", 10)
-    campus = Campus(40, 40)
+    campus = FallCampus(40, 40)
     campus.book("Algebra", *MO_WE)
     campus.book("Botany", *MO_WE)
     assert campus.close("A-1", None).code == "NOT_FREE"
@@ -414,7 +349,7 @@ def test_the_search_for_rooms_on_single_dates_is_bounded(monkeypatch):
 
 @pytest.mark.parametrize("change", ["week 1", "list of rooms"])
 def test_undo_is_refused_after_week_one_or_the_room_list_changed(change):
-    campus = Campus(40, 40)
+    campus = FallCampus(40, 40)
     rooms = campus.machine.settings.catalog.rooms
     campus.do(OpenTerm("open", TERM, rooms, ANA))
     campus.close("A-1", TWO_WEEKS)
@@ -425,7 +360,7 @@ def test_undo_is_refused_after_week_one_or_the_room_list_changed(change):
 
 
 def test_events_use_the_lowest_version_that_can_represent_them():
-    campus = Campus(40, 40)
+    campus = FallCampus(40, 40)
     campus.book("Algebra", *MO_WE)
     campus.book("Biology", "FR 08:00-10:00", also=("BIOL 3560 B",))
     campus.do(Correct("old", TERM, ANA, "flood", changes=(Change(1, "Algebra", "A-1", "A-2"),)))
@@ -436,7 +371,7 @@ def test_events_use_the_lowest_version_that_can_represent_them():
 
 
 def test_utilization_is_prorated_over_the_dates():
-    campus = Campus(40, 40)
+    campus = FallCampus(40, 40)
     campus.book("Algebra", "TU 08:00-10:00")
     campus.close("A-1", TWO_WEEKS)
     usages = UtilizationQuery(campus.history, TERM).by_room().values()
@@ -447,7 +382,7 @@ def test_utilization_is_prorated_over_the_dates():
 
 
 def test_conditional_correction_takes_plain_tuples():
-    campus = Campus(40, 40)
+    campus = FallCampus(40, 40)
     campus.do(ChangeDirectory("level", FormatLevelRaised(POSITIONS_LEVEL), ANA))
     campus.book("Algebra", *MO_WE)
     campus.correct(changes=((1, "Algebra", "A-1", "A-2"),), read_seq=campus.history.seq)

@@ -3,7 +3,7 @@
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from tests.unit.ops.web.mail.campus import Campus
-from tests.unit.rooms.decisions.test_instructors import EVA, TOM, amend, book
+from tests.unit.rooms.decisions.instructor_commands import EVA, TOM, amend, book
 
 
 def test_instructors_cancellation_passes_the_audit_whatever_the_order_of_the_periods():

@@ -8,33 +8,17 @@ import pytest
 
 from ops.services.bookings.booking_editor import BookingEditor
 from projections.rooms.audit.checker import check_rooms
-from projections.rooms.commands import (
-    Amendment,
-    Change,
-    CorrectPlacements,
-    Release,
-    Reserve,
-    SetTermRules,
-)
+from projections.rooms.commands import Amendment, Change, Release, SetTermRules
 from projections.rooms.directory.events import FormatLevelRaised, GrantCreated, RolesAssigned
 from projections.rooms.directory.grants import FEED, PERSON
-from projections.rooms.domain.attribution import PROXY, Attribution
 from projections.rooms.domain.instructor_accounts import InvalidAccounts, parse_accounts
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
 from tests.unit.ops.web.mail.campus import FACULTY, LUIS, OPERATOR, TERM, Campus
+from tests.unit.rooms.decisions.instructor_commands import BASE, BY_EVA, EVA, TOM, amend, book
 from tests.unit.rooms.directory.office import grant, holder_of
 from tests.unit.rooms.personal_meetings import personal_meetings
-
-EVA, TOM = "eva@example.edu", "tom@example.edu"
-BY_EVA = Attribution("Eva@example.edu", PROXY, role="requester")
-BASE = CorrectPlacements("change", TERM, FACULTY, "", attribution=BY_EVA)
-
-
-def amend(name="Calculus", first="2026-10-12", last="2026-10-12", **values):
-    return BASE._replace(first=first, last=last, amendments=(Amendment(1, name, **values),))
-
 
 CANCEL = amend(cancels=True)
 OTHER_CHANGES = {
@@ -75,10 +59,6 @@ def refusal_of(campus, command):
 def editor_of(campus, name):
     [booking] = RequestHistory.of(campus.batches).bookings_with_id(name)
     return BookingEditor(booking.to_state(), BASE)
-
-
-def book(requirements, **fields):
-    return Reserve("Lab", 1, "Science", 0, "Lab", TERM, 1, 0, fit=requirements, by_name=True, accept=True, **fields)
 
 
 @pytest.mark.parametrize(

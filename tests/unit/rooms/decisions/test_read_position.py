@@ -2,60 +2,17 @@
 
 from __future__ import annotations
 
-import msgpack
 import pytest
 
 from es.machine import Accepted
 from nodes.rooms import wire
 from nodes.rooms.clients.operator_client import payload_of
 from ops.services.server_requests import command_to_request
-from projections.rooms.commands import (
-    Amendment,
-    Change,
-    Correct,
-    CorrectPlacements,
-    OpenTerm,
-    Reinstate,
-    Release,
-    Reserve,
-    SetTermDates,
-)
-from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import DirectoryActivated, FormatLevelRaised
+from projections.rooms.commands import Amendment, CorrectPlacements, Reinstate, SetTermDates
 from projections.rooms.domain.attribution import Attribution
-from projections.rooms.domain.catalog import Catalog, Room
-from projections.rooms.machine import RoomsMachine
+from tests.unit.rooms.decisions.restarting_primary import MOVE, OPERATOR, RELEASE, TERM, Primary
 
-TERM, OPERATOR = "2031-1", "operator:ana"
-ROOMS = tuple(Room(name, "classroom", "annex", 50) for name in "ABCD")
 IMPORT, UNDO = Attribution(import_id="list"), Attribution(undone_import_id="list")
-
-
-class Primary:
-    """A machine with two bookings. It restarts from a snapshot after every command."""
-
-    def __init__(self, level=3):
-        self.machine, self.seq = RoomsMachine(Catalog.of(ROOMS)), 0
-        self.apply(ChangeDirectory("activate", DirectoryActivated(), OPERATOR))
-        self.apply(ChangeDirectory("upgrade", FormatLevelRaised(level), OPERATOR))
-        self.apply(OpenTerm("open", TERM, ROOMS, OPERATOR))
-        for name, room in (("algebra", "A"), ("biology", "B")):
-            self.apply(Reserve(name, 1, "F1", 1, "P1", TERM, 1, 0, planned=room, accept=True))
-
-    def apply(self, command):
-        decision = self.machine.decide(command, 0)
-        assert isinstance(decision, Accepted), decision
-        for event in decision.events:
-            self.seq += 1
-            self.machine.evolve(event, self.seq, 0)
-        self.machine.restore(msgpack.unpackb(msgpack.packb(self.machine.to_plain()), use_list=False))
-        return decision.answer
-
-    def refusal(self, command):
-        decision = self.machine.decide(command, 0)
-        assert not isinstance(decision, Accepted)
-        assert decision.answer.code == "OVERTAKEN"
-        return decision.answer.reason.code, decision.answer.reason.values["seq"]
 
 
 def amend(seats, name="algebra", **fields):
@@ -63,8 +20,6 @@ def amend(seats, name="algebra", **fields):
     return CorrectPlacements(f"{seats} seats", TERM, OPERATOR, "test", amendments=amendments, **fields)
 
 
-RELEASE = Release("algebra", 1, OPERATOR, "test")
-MOVE = Correct("move", TERM, OPERATOR, "test", changes=(Change(1, "algebra", "A", "C"),))
 each_change = pytest.mark.parametrize("change", [RELEASE, MOVE, amend(30)], ids=["release", "move", "amendment"])
 
 

@@ -8,90 +8,22 @@ from zoneinfo import ZoneInfo
 import pytest
 
 from projections.rooms import events
-from projections.rooms.audit.checker import check_rooms
-from projections.rooms.commands import Amendment, CloseTerm, Reinstate, Release, TermChangeResult
-from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import DirectoryActivated, FormatLevelRaised, GrantCreated, ImportStarted
-from projections.rooms.directory.format_levels import MOMENTS_LEVEL
+from projections.rooms.commands import Amendment, CloseTerm, TermChangeResult
+from projections.rooms.directory.events import DirectoryActivated, GrantCreated, ImportStarted
 from projections.rooms.directory.grants import TOKEN
-from projections.rooms.domain.attribution import COMMAND, Attribution
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.event_encoding import event_of, with_attribution, with_moment
 from projections.rooms.events import OVER_CAPACITY
-from projections.rooms.history.export import EventExporter
-from projections.rooms.history.store import RequestHistory
-from projections.rooms.machine import RoomsMachine
 from projections.rooms.policies.base import PLANNED
 from projections.rooms.queries.explanations import build_explanation
 from projections.rooms.queries.pending_decisions import open_denials
 from projections.rooms.queries.placements import PlacementQuery
-from tests.unit.rooms.decisions.test_dated_bookings import (
-    FROM_TODAY,
-    MONDAY,
-    OPERATOR,
-    PAST,
-    ROOMS,
-    TERM,
-    TODAY,
-    Campus,
-    on,
-)
 from tests.unit.rooms.directory.office import grant, holder_of
-from tests.unit.rooms.driver import Driver
-
-NOW = Moment(date(2027, 3, 10), 9 * 60 + 30)
-IMPORT = Attribution("ana", COMMAND, import_id="import")
-
-
-class UpgradedCampus(Campus):
-    """A campus whose primary's clock shows `now`. `algebra` has room A1 on Mondays."""
-
-    def __init__(self, activation=FormatLevelRaised(MOMENTS_LEVEL)):  # noqa: B008 - immutable
-        self.now = datetime.fromisoformat(str(NOW))
-        Driver.__init__(self, RoomsMachine(ROOMS, local_time=lambda _: self.now))
-        self.begin_epoch()
-        self.change(activation)
-        self.set_dates(TERM, "2027-02-22", "2027-04-09", (("2027-03-22", "2027-03-26", "Spring break"),))
-        self.book("algebra", seats=15)
-
-    def change(self, event):
-        return self.do(ChangeDirectory("change", event, OPERATOR))
-
-    def release(self, name="algebra", **fields):
-        return self.do(Release(name, 1, OPERATOR, "test", **fields))
-
-    def release_by_import(self):
-        self.release(since=TODAY, by_import=True, attribution=IMPORT)
-        return self.batches[-1].last_seq
-
-    def reinstate(self, released_seq, at):
-        return self.do(Reinstate("algebra", 1, OPERATOR, "undone", released_seq, at=at))
-
-    def crowd(self, room="A2", seats=101, **fields):
-        requirements = Requirements(seats, hours=MONDAY, group="large")
-        fields = {"planned": room, "planned_only": True, "over_capacity": True, "fit": requirements} | fields
-        return self.reserve("large", 1, 0, term=TERM, accept=True, **fields)
-
-    def history(self):
-        """Return the history as restored from its snapshot, after auditing the log."""
-        assert check_rooms(self.batches) == []
-        history = RequestHistory()
-        history.restore(RequestHistory.of(self.batches).to_plain())
-        history.seq = self.batches[-1].last_seq
-        return history
-
-    def exported(self, event_type):
-        exporter = EventExporter()
-        rows = [row for batch in self.batches for row in exporter.export_batch(batch)]
-        return [row["body"] for row in rows if row["type"] == event_type][-1]
-
-    def rules_broken_by(self, event):
-        self.machine.evolve = lambda *_: None
-        self.commit(events.NAME, event)
-        return [violation.rule for violation in check_rooms(self.batches)]
+from tests.unit.rooms.spring_campus import FROM_TODAY, MONDAY, OPERATOR, PAST, TERM, TODAY, on
+from tests.unit.rooms.upgraded_campus import IMPORT, NOW, UpgradedCampus, operator_event
 
 
 def weeks(*ranges):
@@ -257,10 +189,6 @@ def test_audit_accepts_too_few_seats_only_if_an_operator_chose_them():
     campus.change(GrantCreated(token))
     event = with_attribution(crowded_event(OVER_CAPACITY), holder_of(token))
     assert campus.rules_broken_by(with_moment(event, NOW)) == ["grant"]
-
-
-def operator_event(record):
-    return event_of(record, OPERATOR, "algebra")
 
 
 @pytest.mark.parametrize(

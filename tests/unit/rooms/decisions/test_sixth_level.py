@@ -6,8 +6,8 @@ import pytest
 
 from projections.rooms.directory.events import FormatLevelRaised, ImportStarted
 from projections.rooms.event_encoding import with_moment
-from tests.unit.rooms.decisions.test_dated_bookings import TERM
-from tests.unit.rooms.decisions.test_second_level import NOW, UpgradedCampus, operator_event
+from tests.unit.rooms.spring_campus import TERM
+from tests.unit.rooms.upgraded_campus import NOW, UpgradedCampus, operator_event
 
 START = ImportStarted("import", TERM, (1,), "d1", "f6" * 32)
 

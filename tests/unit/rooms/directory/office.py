@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from hashlib import sha256
 
+from projections.rooms import events
 from projections.rooms.audit.checker import check_rooms
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import DirectoryActivated, GrantCreated, LinkRedeemed
 from projections.rooms.directory.grants import LINK, Grant, grant_id_of
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.catalog import default_catalog
+from projections.rooms.event_encoding import event_of, with_attribution
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver
@@ -69,3 +71,12 @@ class Office(Driver):
         for directory in (history.directory, restored_history.directory, restored.inventory.directory):
             assert vars(directory) == vars(self.directory)
         assert restored.inventory.program_ids == self.machine.inventory.program_ids
+
+
+def rules_broken_by(office, record, actor, attribution=None):
+    """Append an event to a valid log without applying it, and return the rules that the audit reports."""
+    assert check_rooms(office.batches) == []
+    event = event_of(record, actor, "t")
+    office.machine.evolve = lambda *_: None
+    office.commit(events.NAME, event if attribution is None else with_attribution(event, attribution))
+    return [violation.rule for violation in check_rooms(office.batches)]

@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 
 from projections.rooms import events
-from projections.rooms.audit.checker import check_rooms
 from projections.rooms.directory.events import (
     CurrentTermChosen,
     DirectoryActivated,
@@ -19,23 +18,13 @@ from projections.rooms.directory.events import (
 )
 from projections.rooms.directory.grants import TOKEN
 from projections.rooms.domain.attribution import PROXY, Attribution
-from projections.rooms.event_encoding import event_of, with_attribution
-from tests.unit.rooms.directory.office import TERM, Office, grant, hash_of, holder_of
+from tests.unit.rooms.directory.office import TERM, Office, grant, hash_of, holder_of, rules_broken_by
 
 ANA, EVA = grant("Ana", "faculty:1"), grant("Eva", "faculty:2")
 UNUSED, EXPIRED = grant("Unused", "faculty:1"), grant("Expired", "faculty:1", expires_us=2_000_000)
 REVOKED, NARROWED = grant("Revoked", "faculty:1"), grant("narrowed", "faculty:2", kind=TOKEN)
 OLD_KEY = ("faculty:1", "old key")
 RELEASE = events.Released(1, "ended")
-
-
-def rules_broken_by(office, record, actor, attribution=None):
-    """Append an event to a valid log without applying it, and return the rules that the audit reports."""
-    assert check_rooms(office.batches) == []
-    event = event_of(record, actor, "t")
-    office.machine.evolve = lambda *_: None
-    office.commit(events.NAME, event if attribution is None else with_attribution(event, attribution))
-    return [violation.rule for violation in check_rooms(office.batches)]
 
 
 @pytest.mark.parametrize(

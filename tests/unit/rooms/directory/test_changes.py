@@ -23,24 +23,13 @@ from projections.rooms.directory.events import (
     KeyRevoked,
     LinkRedeemed,
 )
-from projections.rooms.directory.grants import FEED, GRANTS_MAX, LINK, REVOKED_AT_ONCE_MAX, SCOPE_MAX, TOKEN
+from projections.rooms.directory.grants import FEED, GRANTS_MAX, LINK, REVOKED_AT_ONCE_MAX, SCOPE_MAX
 from projections.rooms.domain.attribution import PROXY, Attribution
 from projections.rooms.domain.limits import Quotas
 from projections.rooms.history.export import EventExporter
 from projections.rooms.history.store import RequestHistory
 from tests.unit.rooms.directory.office import TERM, Office, grant, hash_of, holder_of
-
-ANA = grant("Ana", "faculty:1", expires_us=9_000_000)
-SIS = grant("sis", "faculty:1", "faculty:2", kind=TOKEN)
-CHANGES = (
-    GrantCreated(ANA),
-    LinkRedeemed(ANA.id, hash_of("session"), 20_000_000),
-    GrantsRevoked((SIS.id,), "revoked"),
-    KeyRevoked("faculty:7", "key"),
-    FacultiesAdded(((7, "Artes"),)),
-    CurrentTermChosen(TERM),
-    ImportStarted("first", TERM, (1,)),
-)
+from tests.unit.rooms.directory.sample_changes import ANA, CHANGES, SIS
 
 
 def test_nothing_new_is_logged_or_saved_before_the_activation():

@@ -5,8 +5,7 @@ from __future__ import annotations
 from projections.rooms.directory.events import FormatLevelRaised, ImportAnswersSaved
 from projections.rooms.directory.import_answers import HEADERS_PER_FACULTY_MAX, ROOM_LISTS
 from tests.unit.rooms.directory.office import grant, holder_of
-
-ANSWERS = ImportAnswersSaved("header", (1, 2), "", (("Type", "p", "lab"),))
+from tests.unit.rooms.directory.sample_changes import ANSWERS
 
 
 def test_answers_need_level_3_and_are_logged_once(office):

@@ -6,15 +6,12 @@ import pytest
 
 from projections.rooms import events
 from projections.rooms.audit.checker import check_rooms
-from projections.rooms.directory.events import FormatLevelRaised, MailPositionSaved
+from projections.rooms.directory.events import FormatLevelRaised
 from projections.rooms.domain.moment import Moment, log_time_in
 from projections.rooms.event_encoding import event_of, with_moment
 from tests.unit.rooms.directory.office import Office
+from tests.unit.rooms.directory.sample_changes import DEFERRING, FINISHED, LEASE_US, STARTED
 
-LEASE_US = 300_000_000
-STARTED = MailPositionSaved("cluster", "a", LEASE_US // 1_000, 10, 20)
-DEFERRING = STARTED._replace(recipient="owner:eva", deferred=("faculty:1", "owner:ana"))
-FINISHED = STARTED._replace(recipient="owner:eva", is_finished=True)
 NEXT_RANGE = STARTED._replace(first_seq=21, last_seq=30)
 
 

@@ -19,34 +19,22 @@ from projections.rooms.directory.events import (
     ImportStarted,
     PersonRemoved,
     RolesAssigned,
-    SubjectBound,
 )
 from projections.rooms.directory.grants import FEED, TOKEN
 from projections.rooms.domain.accounts import account_of
 from projections.rooms.domain.attribution import COMMAND, CONSOLE, OIDC, PROXY, Attribution
 from projections.rooms.event_encoding import event_of
 from projections.rooms.queries.undo import is_made_by
-from tests.unit.rooms.directory.office import TERM, Office, grant, hash_of, holder_of
-from tests.unit.rooms.directory.test_audit import rules_broken_by
+from tests.unit.rooms.directory.office import TERM, Office, grant, holder_of, rules_broken_by
+from tests.unit.rooms.directory.people import ANA, BOUND, COORDINATOR, EVA, PEOPLE_CHANGES, REBOUND, office_after
 from tests.unit.rooms.ruled_campus import OPERATOR, RuledCampus
 
-ANA, EVA = "ana@example.edu", "eva@example.edu"
-COORDINATOR = RolesAssigned(ANA, ("faculty:1", "program:1/*"))
-BOUND, REBOUND = (SubjectBound(ANA, hash_of(subject)) for subject in ("first", "second"))
-PEOPLE_CHANGES = (COORDINATOR, BOUND, BindingCleared(ANA), REBOUND, AllBindingsCleared(), PersonRemoved(ANA))
 SIGNS = grant("signs", "faculty:1", kind=TOKEN, creator=EVA)
 
 
 @pytest.fixture
 def office(office):
     office.change(FormatLevelRaised(3))
-    return office
-
-
-def office_after(*changes):
-    office = Office()
-    for change in (FormatLevelRaised(3), *changes):
-        assert office.change(change) == "ACCEPTED"
     return office
 
 

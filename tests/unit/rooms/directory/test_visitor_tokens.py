@@ -3,9 +3,8 @@
 from projections.rooms.directory.events import FormatLevelRaised, GrantCreated, RolesAssigned
 from projections.rooms.directory.grants import TOKEN
 from projections.rooms.domain.attribution import OIDC, Attribution
-from tests.unit.rooms.directory.office import grant, holder_of
-from tests.unit.rooms.directory.test_audit import rules_broken_by
-from tests.unit.rooms.directory.test_people import ANA, COORDINATOR, office_after
+from tests.unit.rooms.directory.office import grant, holder_of, rules_broken_by
+from tests.unit.rooms.directory.people import ANA, COORDINATOR, office_after
 
 SIGN = grant("sign", "visitor", kind=TOKEN, creator=ANA)
 

@@ -29,7 +29,7 @@ from projections.rooms.queries.explanations import build_explanation
 from projections.rooms.queries.room_status import SHARED, RoomOccupant, RoomStatusQuery
 from projections.rooms.state.term import OccupancyCounts, Timetable
 from tests.unit.rooms.driver import Driver
-from tests.unit.rooms.queries.test_room_status import history_of
+from tests.unit.rooms.read_models import history_of
 
 MONDAY, TUESDAY = parse_meeting_times(["MO 08:00-09:50"]), parse_meeting_times(["TU 10:00-12:00"])
 LATER = parse_meeting_times(["MO 09:50-11:00"])

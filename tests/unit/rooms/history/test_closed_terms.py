@@ -17,8 +17,8 @@ from projections.rooms.queries.allocations import AllocationHistory
 from projections.rooms.queries.overview import overview_of
 from projections.rooms.queries.requests import RequestQuery
 from projections.rooms.queries.timetable import course_titles, instructor_requests, timetable_extent
-from tests.unit.ops.log.test_quick_replay import three_terms
-from tests.unit.ops.log.test_replay_command import store
+from tests.unit.ops.log.stored_timetable import store
+from tests.unit.rooms.three_terms import three_terms
 
 
 def restored_copy(history):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import csv
 from contextlib import contextmanager
 from datetime import timedelta
 from pathlib import Path
@@ -12,6 +13,7 @@ from tests.laws.timetable import read_timetable
 WEEKS = range(1, 11)
 WEEKDAYS = "Mo", "Tu", "We", "Th", "Fr"
 HEADER = "Course,Section,Students,Hours,Start Date,End Date,Room\n"
+KEEP = "--keep-rooms", "--release-missing"
 
 
 def day(week, weekday="Mo"):
@@ -86,3 +88,16 @@ def opened_office():
         office = Office(campus)
         office.run("term", "dates", TERM, day(1), day(WEEKS[-1], "Fr"))
         yield office
+
+
+WEEKLY = ranged("Art", "Mo 8-10", room="Small")
+
+
+def rooms_written_back():
+    rows = list(csv.reader(run_command("allocations", "--into", "list.csv").stdout.splitlines()))
+    return [row[len(HEADER.split(","))] for row in rows[1:]]
+
+
+def book_and_reschedule(office):
+    office.send(WEEKLY, *KEEP)
+    office.reschedule("Art", day(4), f"{day(4, 'We')} 14-16")

@@ -39,7 +39,7 @@ from projections.rooms.commands import (
     TermChangeResult,
 )
 from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import DirectoryActivated
+from projections.rooms.directory.events import DirectoryActivated, FormatLevelRaised
 from projections.rooms.domain.meeting_times import format_hours_compactly, parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
@@ -52,6 +52,7 @@ from tests.laws.memory_server import MemoryConnection
 from tests.unit.rooms.planning.campus import ROOMS, TERM, campus
 
 HEADER = "Course,Section,Students,Hours,Needs\n"
+ANA, BO, CY = "ana@example.edu", "bo@example.edu", "cy@example.edu"
 FACULTIES, OPERATOR, TEXTS = {1: "Ingeniería", 2: "Artes"}, "operator:ana", get_translations("en")
 _CONFIG = replace(single_host_config(Path("unused"), cluster_id="campus", faculties=0), security="none")
 
@@ -274,3 +275,13 @@ class Registrar:
 
     def count(self, event):
         return len(self.driver.events(event))
+
+
+def open_registrar(level=4):
+    registrar = Registrar(has_dates=True, is_activated=True)
+    raise_level(registrar, level)
+    return registrar
+
+
+def raise_level(registrar, level):
+    registrar.driver.do(ChangeDirectory(f"level {level}", FormatLevelRaised(level), OPERATOR))

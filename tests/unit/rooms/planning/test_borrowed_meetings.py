@@ -1,7 +1,6 @@
 """A row that another row's booking serves is reported with the rooms of its own meetings."""
 
-from tests.unit.rooms.planning.office import dated, day, ranged
-from tests.unit.rooms.planning.test_edited_parts import KEEP, WEEKLY, book_and_reschedule, rooms_written_back
+from tests.unit.rooms.planning.office import KEEP, WEEKLY, book_and_reschedule, dated, day, ranged, rooms_written_back
 
 MAKE_UP = dated("Art", "We 14-16", [4])
 

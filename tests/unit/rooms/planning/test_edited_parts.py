@@ -2,26 +2,20 @@
 
 from __future__ import annotations
 
-import csv
-
 import pytest
 
-from tests.laws.campus import run_command
-from tests.unit.rooms.planning.office import HEADER, dated, day, ranged
+from tests.unit.rooms.planning.office import (
+    HEADER,
+    KEEP,
+    WEEKLY,
+    book_and_reschedule,
+    dated,
+    day,
+    ranged,
+    rooms_written_back,
+)
 
-KEEP = "--keep-rooms", "--release-missing"
-WEEKLY = ranged("Art", "Mo 8-10", room="Small")
 FIRST_PART = ranged("Art", "Mo 8-10", (1, 4), room="Small")
-
-
-def rooms_written_back():
-    rows = list(csv.reader(run_command("allocations", "--into", "list.csv").stdout.splitlines()))
-    return [row[len(HEADER.split(","))] for row in rows[1:]]
-
-
-def book_and_reschedule(office):
-    office.send(WEEKLY, *KEEP)
-    office.reschedule("Art", day(4), f"{day(4, 'We')} 14-16")
 
 
 def test_row_that_overlaps_a_rescheduled_meeting_conflicts_unless_it_replaces(office):

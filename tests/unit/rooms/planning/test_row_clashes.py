@@ -8,8 +8,7 @@ from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.queries.clashes import clashes_of_booking
 from tests.unit.rooms.planning.campus import ROOMS
-from tests.unit.rooms.planning.registrar import OPERATOR
-from tests.unit.rooms.planning.test_row_instructors import ANA, BO, open_registrar
+from tests.unit.rooms.planning.registrar import ANA, BO, OPERATOR, open_registrar
 
 HEADER = "Course,Students,Hours,accounts\n"
 

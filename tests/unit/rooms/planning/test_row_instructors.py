@@ -8,27 +8,14 @@ import pytest
 
 from projections.rooms.audit.checker import check_rooms
 from projections.rooms.commands import Amendment, CorrectPlacements
-from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised
 from projections.rooms.queries.notices import find_notices
 from tests.unit.rooms.personal_meetings import personal_meetings
 from tests.unit.rooms.planning.campus import TERM
-from tests.unit.rooms.planning.registrar import OPERATOR, Registrar
+from tests.unit.rooms.planning.registrar import ANA, BO, CY, OPERATOR, open_registrar, raise_level
 
-ANA, BO, CY = "ana@example.edu", "bo@example.edu", "cy@example.edu"
 HEADER, TODAY = "Course,Section,Students,Hours,accounts\n", "2026-09-21"
 DI, NAMED = "di@example.edu", "Course,Hours,Classrooms,Instructor,accounts\n"
 SHARED = f"Physics,1,20,Mo 8-10,{ANA}\nPhysics,1,20,Th 8-10,{BO}\n"
-
-
-def open_registrar(level=4):
-    registrar = Registrar(has_dates=True, is_activated=True)
-    raise_level(registrar, level)
-    return registrar
-
-
-def raise_level(registrar, level):
-    registrar.driver.do(ChangeDirectory(f"level {level}", FormatLevelRaised(level), OPERATOR))
 
 
 def send_in_week_four(registrar, rows, header=HEADER, **options):

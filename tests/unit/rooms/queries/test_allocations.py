@@ -10,16 +10,12 @@ from hypothesis import given, settings
 from projections.rooms.commands import CloseTerm, Release
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.history.export import EventExporter
-from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.queries.allocations import CLOSED, CONFIRMED, RELEASED, AllocationHistory
+from projections.rooms.queries.allocations import CLOSED, CONFIRMED, RELEASED
 from projections.rooms.queries.allocations_from_export import AllocationsFromExport
 from tests.unit.rooms.driver import Driver
 from tests.unit.rooms.histories import STEPS, play
-
-
-def allocation_history(driver: Driver) -> AllocationHistory:
-    return AllocationHistory(RequestHistory.of(driver.batches))
+from tests.unit.rooms.read_models import allocation_history
 
 
 def exported(driver: Driver) -> AllocationsFromExport:

@@ -18,8 +18,7 @@ from projections.rooms.queries.explanations import FEWER, MOBILE, NOT_ENOUGH, WH
 from projections.rooms.queries.requests import RequestLifecycle, RequestQuery
 from tests.unit.rooms.driver import Driver, fold, request
 from tests.unit.rooms.histories import CATALOG, HOLD_MS, STEPS, play
-from tests.unit.rooms.queries.test_allocations import allocation_history
-from tests.unit.rooms.queries.test_room_status import history_of
+from tests.unit.rooms.read_models import allocation_history, history_of
 
 ALL = 10_000
 

@@ -2,7 +2,7 @@ from datetime import datetime
 
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges, restrict_to_weeks
 from projections.rooms.queries.room_search import hours_between
-from tests.unit.rooms.decisions.test_dates import FALL, MO_WE, TWO_WEEKS, Campus, october
+from tests.unit.rooms.fall_campus import FALL, MO_WE, TWO_WEEKS, FallCampus, october
 
 
 def between(start, end, calendar=FALL):
@@ -26,7 +26,7 @@ def test_days_outside_the_term_have_no_hours():
 
 
 def test_meetings_query_for_one_room_equals_filtering_all_meetings():
-    campus = Campus(40, 40)
+    campus = FallCampus(40, 40)
     campus.book("Algebra", *MO_WE)
     campus.book("Botany", "MO 10:00-12:00", weeks=["8-9"])
     campus.close("A-1", TWO_WEEKS)

@@ -9,16 +9,12 @@ from hypothesis import given, settings
 
 from projections.rooms.commands import CloseTerm, Release
 from projections.rooms.domain.catalog import CLASSROOM, LAB
-from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.room_status import CLOSED, FREE, HELD, TAKEN, RoomAssignment, RoomState, RoomStatusQuery
 from projections.rooms.state.term import Term
 from tests.unit.rooms.driver import Driver, replays
 from tests.unit.rooms.histories import CATALOG, HOLD_MS, STEPS, play
-
-
-def history_of(driver: Driver) -> RequestHistory:
-    return RequestHistory.of(driver.batches)
+from tests.unit.rooms.read_models import history_of
 
 
 def state_in(term: Term | None, position: int) -> str:

@@ -21,8 +21,8 @@ from projections.rooms.queries.room_status import RoomStatusQuery
 from projections.rooms.queries.timetable import weekly_timetable
 from projections.rooms.queries.utilization import UtilizationQuery
 from projections.rooms.state.term import Term
-from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, MONDAY, OPERATOR, TERM, TODAY, Campus, on
 from tests.unit.rooms.driver import Driver
+from tests.unit.rooms.spring_campus import FROM_TODAY, MONDAY, OPERATOR, TERM, TODAY, SpringCampus, on
 
 DAY = date.fromisoformat(TODAY)
 ENGLISH = get_translations("en")
@@ -30,7 +30,7 @@ ENGLISH = get_translations("en")
 
 @pytest.fixture
 def campus():
-    return Campus()
+    return SpringCampus()
 
 
 def history_of(campus):

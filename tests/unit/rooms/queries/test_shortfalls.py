@@ -9,8 +9,8 @@ from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.explanations import build_explanation
 from projections.rooms.queries.shortfalls import Remedy, RemedyKind, shortfall_of
-from tests.unit.rooms.domain.test_meeting_times import history_of
 from tests.unit.rooms.driver import Driver
+from tests.unit.rooms.read_models import history_of
 
 TERM, ANA = "2025-2", "operator:ana"
 ROOMS = [("A1", 40, ("pc",)), ("A2", 50, ("pc",)), ("A3", 60, ()), ("A4", 30, ("pc",))]

@@ -15,8 +15,8 @@ from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.overview import current_term, overview_of
-from tests.unit.rooms.decisions.test_dates import ANA, FALL, MO_WE, TERM, TWO_WEEKS, Campus, october
 from tests.unit.rooms.driver import Driver
+from tests.unit.rooms.fall_campus import ANA, FALL, MO_WE, TERM, TWO_WEEKS, FallCampus, october
 
 
 def pending(campus, today=FALL.first):
@@ -42,7 +42,7 @@ def test_free_room_grid_equals_a_count_from_the_replies(seed):
     rng, labor_day = random.Random(seed), date(2026, 9, 7)
     rooms = [Room(f"{building}-{number}", "classroom", building, 40) for building in "AB" for number in range(3)]
     rooms.append(Room("A-01", "classroom", "A", 80, parts=("A-0", "A-1")))
-    campus, bookings = Campus(40), []
+    campus, bookings = FallCampus(40), []
     campus.machine = RoomsMachine(Catalog.in_given_order(rooms), calendars={TERM: FALL})
     for number in range(80):
         weekday, start, week = rng.randrange(6), rng.randrange(7 * 60, 20 * 60, 15), rng.choice([0, 0, 1, 2])
@@ -82,7 +82,7 @@ def test_free_room_grid_equals_a_count_from_the_replies(seed):
 
 
 def test_free_room_grid_reflects_a_temporary_move():
-    campus = Campus(40, 40, 40)
+    campus = FallCampus(40, 40, 40)
     campus.book("Algebra", *MO_WE)
     campus.close("A-1", TWO_WEEKS)
     free = [overview_of(campus.history, TERM, october(day)).day.total.free[8] for day in (7, 13, 14)]
@@ -97,7 +97,7 @@ def test_room_in_a_term_without_dates_counts_as_free_only_if_free_every_week():
 
 
 def test_a_denied_section_is_listed_once_until_it_gets_a_room():
-    campus = Campus(40)
+    campus = FallCampus(40)
     campus.book("Algebra", *MO_WE)
     deny(campus, "first", "Biology", *MO_WE)
     deny(campus, "second", "Biology", *MO_WE)
@@ -108,7 +108,7 @@ def test_a_denied_section_is_listed_once_until_it_gets_a_room():
 
 
 def test_separately_imported_meetings_of_one_section_are_each_listed_as_pending():
-    campus, ids = Campus(40), [str(uuid5(NAMESPACE_OID, str(number))) for number in range(5)]
+    campus, ids = FallCampus(40), [str(uuid5(NAMESPACE_OID, str(number))) for number in range(5)]
     campus.book("Algebra", *MO_WE)
     deny(campus, ids[0], "Biology", MO_WE[0])
     deny(campus, ids[1], "Biology", MO_WE[1])
@@ -121,7 +121,7 @@ def test_separately_imported_meetings_of_one_section_are_each_listed_as_pending(
 
 
 def test_a_denied_section_that_is_later_cross_listed_has_a_room():
-    campus = Campus(40)
+    campus = FallCampus(40)
     campus.book("Algebra", *MO_WE)
     deny(campus, "alone", "Biology", *MO_WE)
     campus.do(Release("Algebra", 1, ANA, "canceled"))
@@ -130,7 +130,7 @@ def test_a_denied_section_that_is_later_cross_listed_has_a_room():
 
 
 def test_past_dates_are_not_listed_as_pending():
-    campus = Campus(40)
+    campus = FallCampus(40)
     campus.book("Algebra", *MO_WE)
     deny(campus, "exam", "Exam", MO_WE[0], weeks=["3"])
     campus.close("A-1", TWO_WEEKS, allow_unplaced=True)
@@ -143,7 +143,7 @@ def test_past_dates_are_not_listed_as_pending():
 
 
 def test_nothing_is_pending_after_the_term_or_once_it_is_closed():
-    campus = Campus(40)
+    campus = FallCampus(40)
     campus.book("Algebra", *MO_WE)
     campus.close("A-1", None, allow_unplaced=True)
     assert kinds(campus) == [("Algebra", "no_room")]
@@ -154,7 +154,7 @@ def test_nothing_is_pending_after_the_term_or_once_it_is_closed():
 
 
 def test_suggested_larger_room_is_the_one_that_an_amendment_assigns():
-    campus = Campus(30, 65, 90, 50)
+    campus = FallCampus(30, 65, 90, 50)
     campus.book("Algebra", *MO_WE)
     campus.book("Biology", MO_WE[1], seats=60, weeks=["9"])
     campus.book("Chemistry", *MO_WE, seats=80)
@@ -169,7 +169,7 @@ def test_suggested_larger_room_is_the_one_that_an_amendment_assigns():
 
 
 def test_term_in_progress_takes_precedence_over_the_default_term():
-    campus = Campus(40)
+    campus = FallCampus(40)
     campus.book("Algebra", *MO_WE)
     campus.do(SetTermDates("spring", "2027-1", ANA, first="2027-01-11", last="2027-05-07"))
     days = october(14), date(2027, 1, 1), date(2027, 2, 1)

@@ -9,7 +9,7 @@ from nodes.rooms.wire.schema import ProgramRequest
 from nodes.transport import sockets
 from nodes.transport.curve import CurveSecurity
 from nodes.transport.encoding import Encoding, parse
-from tests.unit.nodes.rooms.faculty.test_listener import FACULTY, PROGRAM, FacultyHarness
+from tests.unit.nodes.rooms.faculty.faculty_harness import FACULTY, PROGRAM, FacultyHarness
 
 REQUESTS = [ProgramRequest("Sistemas", 1, 0, None, f"t{number}") for number in range(250)]
 

@@ -9,11 +9,11 @@ from es.codec import Batch
 from nodes.config.cluster import RateLimits
 from nodes.replication.application_failures import OnFailure, reraise
 from nodes.rooms import principals, wire
-from nodes.rooms.principals import Principal
+from nodes.rooms.principals import Principal, principal
 from nodes.rooms.server.frontend_core import CommittedAlert, FrontendCore, ProgramNameMismatch
 from nodes.rooms.server.metrics import ServerMetrics
 from nodes.rooms.server.worker_protocol import decode_job, encode_job
-from nodes.rooms.wire.schema import CloseRequest, ReleaseRequest, ServerRequest
+from nodes.rooms.wire.schema import CloseRequest, CorrectRequest, OpenRequest, ReleaseRequest, ServerRequest
 from nodes.transport.encoding import Encoding, pack_single_payload
 from projections.rooms.commands import Answer, Reserve
 from tests.unit.nodes.simulated_server import SimulatedServers
@@ -145,3 +145,31 @@ class SimulatedFrontend:
 
 def msgpack(*messages: ServerRequest) -> bytes:
     return pack_single_payload([wire.encode(message, Encoding.MSGPACK) for message in messages], Encoding.MSGPACK)
+
+
+def ask(frontend, sender, message, pattern="async"):
+    """Send a message with the key of `sender`, or without keys, and return the reply's code or status."""
+    frontend.send(msgpack(message), pattern=pattern, peer=sender and principal(sender))
+    while frontend.jobs:
+        frontend.run_workers()
+    [(_, payload)] = frontend.core.outbox.flush()
+    [reply] = wire.decode_any_reply(payload).messages
+    return getattr(reply, "code", None) or getattr(reply, "status", "ACCEPTED")
+
+
+def last_seq(frontend):
+    return frontend.servers.replica("a").node.fold.seq
+
+
+def reply_to(
+    frontend: SimulatedFrontend, message: ServerRequest, peer: Principal | None, pattern: str = "async"
+) -> Any:
+    """Send a message and return its only reply. A request from a REQ socket takes two worker jobs."""
+    frontend.send(msgpack(message), peer=peer, pattern=pattern)
+    for _ in range(2):
+        frontend.run_workers()
+    [(_, payload)] = frontend.core.outbox.flush()
+    term_requests = CloseRequest | OpenRequest | CorrectRequest
+    decode = wire.decode_any_reply if isinstance(message, term_requests) else wire.decode_answers
+    [answer] = decode(payload).messages
+    return answer

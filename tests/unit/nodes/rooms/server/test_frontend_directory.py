@@ -26,27 +26,13 @@ from projections.rooms.directory.grants import TOKEN
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.attribution import COMMAND, PROXY, Attribution
 from projections.rooms.domain.requirements import Requirements
-from tests.unit.nodes.rooms.server.simulated_frontend import LIB, SOL, SimulatedFrontend, msgpack
+from tests.unit.nodes.rooms.server.simulated_frontend import LIB, SOL, SimulatedFrontend, ask, last_seq
 from tests.unit.rooms.directory.office import grant, holder_of
-from tests.unit.rooms.directory.test_changes import ANA, CHANGES
+from tests.unit.rooms.directory.sample_changes import ANA, CHANGES
 
 COORDINATOR = grant("coordinator", "faculty:4", kind=TOKEN)
 BOOKING = SOL._replace(accept=True)
 NEW_BOOKING = BOOKING._replace(transaction_id="new", by_name=True)
-
-
-def ask(frontend, sender, message, pattern="async"):
-    """Send a message with the key of `sender`, or without keys, and return the reply's code or status."""
-    frontend.send(msgpack(message), pattern=pattern, peer=sender and principal(sender))
-    while frontend.jobs:
-        frontend.run_workers()
-    [(_, payload)] = frontend.core.outbox.flush()
-    [reply] = wire.decode_any_reply(payload).messages
-    return getattr(reply, "code", None) or getattr(reply, "status", "ACCEPTED")
-
-
-def last_seq(frontend):
-    return frontend.servers.replica("a").node.fold.seq
 
 
 @pytest.fixture

@@ -22,7 +22,7 @@ from nodes.rooms.wire.schema import (
 )
 from nodes.transport.authorization import REQUESTS
 from projections.rooms.commands import Answer, Change, Proposal, Reserve
-from tests.unit.nodes.rooms.server.simulated_frontend import ACK, CIE, LIB, SOL, SimulatedFrontend, msgpack
+from tests.unit.nodes.rooms.server.simulated_frontend import ACK, CIE, LIB, SOL, SimulatedFrontend, msgpack, reply_to
 from tests.unit.rooms.histories import LABELLED
 
 OPERATOR, FACULTY, OTHER = principal("operator:ana"), faculty(3), faculty(4)
@@ -57,18 +57,6 @@ def frontend() -> SimulatedFrontend:
     return frontend
 
 
-def ask(frontend: SimulatedFrontend, message: ServerRequest, peer: Principal | None, pattern: str = "async") -> Any:
-    """Send a message and return its only reply. A request from a REQ socket takes two worker jobs."""
-    frontend.send(msgpack(message), peer=peer, pattern=pattern)
-    for _ in range(2):
-        frontend.run_workers()
-    [(_, payload)] = frontend.core.outbox.flush()
-    term_requests = CloseRequest | OpenRequest | CorrectRequest
-    decode = wire.decode_any_reply if isinstance(message, term_requests) else wire.decode_answers
-    [answer] = decode(payload).messages
-    return answer
-
-
 def head_seq(frontend: SimulatedFrontend) -> int:
     return frontend.servers.replica("a").node.chain.head.seq
 
@@ -93,24 +81,24 @@ def test_a12_release_is_logged_with_actor_and_reason_and_is_idempotent(
     frontend: SimulatedFrontend, peer: Principal, pattern: str
 ) -> None:
     seq_before = head_seq(frontend)
-    first_reply = ask(frontend, LIB, peer, pattern)
+    first_reply = reply_to(frontend, LIB, peer, pattern)
     assert (first_reply.status, first_reply.code, first_reply.receipt.seq) == ("CANCELED", "RELEASED", seq_before + 1)
     assert last_event(frontend) == (str(peer), "Released", (3, "the roof leaks"))
-    assert ask(frontend, LIB._replace(reason="again"), OPERATOR, pattern) == first_reply
+    assert reply_to(frontend, LIB._replace(reason="again"), OPERATOR, pattern) == first_reply
     assert head_seq(frontend) == seq_before + 1
     assert request_count(frontend, "release", "CANCELED") == 2
-    proposal = ask(frontend, SOL._replace(transaction_id="t2", classrooms=14, labs=4), FACULTY)
+    proposal = reply_to(frontend, SOL._replace(transaction_id="t2", classrooms=14, labs=4), FACULTY)
     assert isinstance(proposal, Proposal), "every room is free again"
 
 
 @both_patterns
 def test_a10_closing_a_term_reports_its_totals_and_is_idempotent(frontend: SimulatedFrontend, pattern: str) -> None:
-    ask(frontend, SOL._replace(transaction_id="t2"), FACULTY)
+    reply_to(frontend, SOL._replace(transaction_id="t2"), FACULTY)
     seq_before = head_seq(frontend)
-    first_reply = ask(frontend, CIE, OPERATOR, pattern)
+    first_reply = reply_to(frontend, CIE, OPERATOR, pattern)
     assert first_reply[:5] == ("q1", "2026-1", 2, 1, 1)
     assert last_event(frontend)[:2] == ("operator:ana", "TermClosed")
-    second_reply = ask(frontend, CIE._replace(transaction_id="q2"), principal("operator:eva"), pattern)
+    second_reply = reply_to(frontend, CIE._replace(transaction_id="q2"), principal("operator:eva"), pattern)
     assert second_reply == first_reply._replace(transaction_id="q2")
     assert (first_reply.receipt.seq, head_seq(frontend)) == (seq_before + 1, seq_before + 1)
     assert request_count(frontend, "close", "ACCEPTED") == 2
@@ -119,12 +107,14 @@ def test_a10_closing_a_term_reports_its_totals_and_is_idempotent(frontend: Simul
 @both_patterns
 def test_opening_a_term_with_a_room_list_is_idempotent(frontend: SimulatedFrontend, pattern: str) -> None:
     seq_before = head_seq(frontend)
-    first_reply = ask(frontend, ABR, OPERATOR, pattern)
+    first_reply = reply_to(frontend, ABR, OPERATOR, pattern)
     assert first_reply[:2] == ("o1", "2027-1")
     assert first_reply.receipt.seq == seq_before + 2, "after the catalog event"
     assert last_event(frontend)[:2] == ("operator:ana", "TermOpened")
-    assert ask(frontend, ABR, OPERATOR, pattern) == first_reply
-    assert ask(frontend, ABR._replace(transaction_id="o2"), OPERATOR, pattern) == TermChangeReply("o2", "2027-1", None)
+    assert reply_to(frontend, ABR, OPERATOR, pattern) == first_reply
+    assert reply_to(frontend, ABR._replace(transaction_id="o2"), OPERATOR, pattern) == TermChangeReply(
+        "o2", "2027-1", None
+    )
     assert head_seq(frontend) == seq_before + 2
     assert request_count(frontend, "open", "ACCEPTED") == 3
 
@@ -133,14 +123,14 @@ def test_opening_a_term_with_a_room_list_is_idempotent(frontend: SimulatedFronte
 def test_correction_is_idempotent_and_later_results_show_the_current_rooms(
     frontend: SimulatedFrontend, pattern: str
 ) -> None:
-    allocation = ask(frontend, SOL, FACULTY, pattern)
+    allocation = reply_to(frontend, SOL, FACULTY, pattern)
     released_room, *other_rooms = allocation.classrooms
     correction = CAM._replace(changes=(Change(3, "t1", released_room, ""),))
-    first_reply = ask(frontend, correction, OPERATOR, pattern)
+    first_reply = reply_to(frontend, correction, OPERATOR, pattern)
     assert (first_reply.changes, first_reply.receipt.seq) == (correction.changes, head_seq(frontend))
     assert last_event(frontend)[:2] == ("operator:ana", "Corrected")
-    assert ask(frontend, correction, OPERATOR, pattern) == first_reply
-    assert ask(frontend, SOL, FACULTY, pattern) == allocation._replace(now=(*other_rooms, *allocation.labs))
+    assert reply_to(frontend, correction, OPERATOR, pattern) == first_reply
+    assert reply_to(frontend, SOL, FACULTY, pattern) == allocation._replace(now=(*other_rooms, *allocation.labs))
 
 
 @pytest.mark.parametrize(
@@ -155,15 +145,15 @@ def test_correction_is_idempotent_and_later_results_show_the_current_rooms(
 def test_cp11_faculty_correction_may_only_release_its_own_rooms(
     frontend: SimulatedFrontend, fields: dict[str, Any]
 ) -> None:
-    assert ask(frontend, CAM._replace(**fields), FACULTY).code == "FORBIDDEN"
+    assert reply_to(frontend, CAM._replace(**fields), FACULTY).code == "FORBIDDEN"
 
 
 def test_invalid_release_or_closing_is_refused_with_its_cause(frontend: SimulatedFrontend) -> None:
     seq_before = head_seq(frontend)
-    assert ask(frontend, LIB._replace(reason=" "), OPERATOR).reason.startswith("reason ")
-    assert ask(frontend, LIB._replace(transaction_id="t9"), OPERATOR).code == "UNKNOWN_TRANSACTION"
-    assert ask(frontend, LIB._replace(faculty_id=4), OPERATOR).code == "UNKNOWN_TRANSACTION"
-    unknown_term_reply = ask(frontend, CIE._replace(term="2099-1"), OPERATOR)
+    assert reply_to(frontend, LIB._replace(reason=" "), OPERATOR).reason.startswith("reason ")
+    assert reply_to(frontend, LIB._replace(transaction_id="t9"), OPERATOR).code == "UNKNOWN_TRANSACTION"
+    assert reply_to(frontend, LIB._replace(faculty_id=4), OPERATOR).code == "UNKNOWN_TRANSACTION"
+    unknown_term_reply = reply_to(frontend, CIE._replace(term="2099-1"), OPERATOR)
     assert (unknown_term_reply.transaction_id, unknown_term_reply.status, unknown_term_reply.code) == (
         "q1",
         "INVALID",
@@ -171,7 +161,7 @@ def test_invalid_release_or_closing_is_refused_with_its_cause(frontend: Simulate
     )
     assert head_seq(frontend) == seq_before
     assert (request_count(frontend, "release", "INVALID"), request_count(frontend, "close", "INVALID")) == (3, 1)
-    ask(frontend, LIB._replace(reason=""), FACULTY)
+    reply_to(frontend, LIB._replace(reason=""), FACULTY)
     assert last_event(frontend)[1] == "Released", "a faculty needs no reason to release its rooms"
 
 
@@ -189,7 +179,7 @@ def test_cp11_each_principal_may_send_only_its_permitted_requests(
     frontend: SimulatedFrontend, name: str, verb: type
 ) -> None:
     seq_before = head_seq(frontend)
-    answer = ask(frontend, SAMPLE_REQUESTS[verb], principal(name))
+    answer = reply_to(frontend, SAMPLE_REQUESTS[verb], principal(name))
     if verb in PERMITTED.get(name, ()):
         assert isinstance(answer, TermClosedReply | TermChangeReply) or answer.code != "FORBIDDEN"
         assert not frontend.forbidden
@@ -205,7 +195,7 @@ def test_cp11_request_listener_admits_only_faculties_and_operators() -> None:
 
 
 def test_without_authentication_the_actor_is_inferred_from_the_request(frontend: SimulatedFrontend) -> None:
-    assert ask(frontend, LIB, None).code == "RELEASED"
+    assert reply_to(frontend, LIB, None).code == "RELEASED"
     assert last_event(frontend)[0] == "faculty:3"
-    assert isinstance(ask(frontend, CIE, None), TermClosedReply)
+    assert isinstance(reply_to(frontend, CIE, None), TermClosedReply)
     assert last_event(frontend)[0] == "operator"

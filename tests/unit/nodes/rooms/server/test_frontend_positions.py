@@ -4,8 +4,7 @@ import pytest
 
 from nodes.rooms.principals import principal
 from nodes.rooms.wire.messages import PositionRequest
-from tests.unit.nodes.rooms.server.simulated_frontend import SOL, SimulatedFrontend, msgpack
-from tests.unit.nodes.rooms.server.test_frontend_operator_requests import ask
+from tests.unit.nodes.rooms.server.simulated_frontend import SOL, SimulatedFrontend, msgpack, reply_to
 
 POS = PositionRequest("p1")
 
@@ -14,8 +13,8 @@ POS = PositionRequest("p1")
 @pytest.mark.parametrize("sender", ["web:a", "operator:ana", "faculty:4"])
 def test_position_is_the_receipt_of_the_last_write(sender, pattern):
     frontend = SimulatedFrontend()
-    result = ask(frontend, SOL._replace(accept=True), None)
-    assert ask(frontend, POS, principal(sender), pattern).receipt == result.receipt
+    result = reply_to(frontend, SOL._replace(accept=True), None)
+    assert reply_to(frontend, POS, principal(sender), pattern).receipt == result.receipt
     assert frontend.servers.replica("a").node.chain.head.seq == result.receipt.seq
 
 
@@ -31,5 +30,5 @@ def test_position_leaves_out_a_batch_in_flight():
 def test_no_metric_counts_a_position(server, code):
     frontend = SimulatedFrontend(server)
     before = list(frontend.metrics.collect())
-    assert ask(frontend, POS, None).code == code
+    assert reply_to(frontend, POS, None).code == code
     assert list(frontend.metrics.collect()) == before

@@ -19,8 +19,7 @@ from ops.lab.sim.small_rooms_config import CATALOG
 from projections.rooms.commands import Amendment, Answer, Reserve
 from projections.rooms.directory.events import CurrentTermChosen, FormatLevelRaised
 from projections.rooms.domain.attribution import COMMAND, PROXY, Attribution
-from tests.unit.nodes.rooms.server.simulated_frontend import SimulatedFrontend
-from tests.unit.nodes.rooms.server.test_frontend_directory import ask, last_seq
+from tests.unit.nodes.rooms.server.simulated_frontend import SimulatedFrontend, ask, last_seq
 from tests.unit.rooms.ruled_campus import EVA, LUIS, weekly
 
 TERM = "ruled"

@@ -9,7 +9,6 @@ from datetime import date
 
 import pytest
 from dateutil.parser import parse
-from dateutil.rrule import rrulestr
 from starlette.requests import Request
 
 from es.log.base import LogWrite
@@ -27,7 +26,8 @@ from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import Requirements
 from tests.api.feeds import find_feed
 from tests.unit.ops.command import aulario, json_lines
-from tests.unit.rooms.decisions.test_dates import ANA, FALL, MO_WE, TERM, TWO_WEEKS, Campus, october
+from tests.unit.ops.commands.rooms.calendar_parser import displayed_meetings, events_of
+from tests.unit.rooms.fall_campus import ANA, FALL, MO_WE, TERM, TWO_WEEKS, FallCampus, october
 
 MONDAYS = ["08-31", "09-14", "09-21", "09-28", "10-05", "10-12", "10-19", "10-26", "11-02", "11-09", "11-16", "11-23",
            "11-30", "12-07", "12-14"]  # fmt: skip
@@ -41,15 +41,6 @@ def new_york():
     set_display_zone(None)
 
 
-def events_of(content):
-    """Parse a calendar without the library that wrote it. Return each event's properties by UID."""
-    blocks = re.findall(r"BEGIN:VEVENT\r\n(.*?)END:VEVENT", content.decode().replace("\r\n ", ""), re.DOTALL)
-    events = [dict(re.findall(r"([A-Z]+)[^:]*:(.*)\r\n", block)) for block in blocks]
-    by_uid = {event["UID"]: event for event in events}
-    assert len(by_uid) == len(events)
-    return by_uid
-
-
 def dated(campus, **filters):
     return events_of(render_dated_calendar([select_sections(campus.history, TERM, **filters)]))
 
@@ -58,26 +49,13 @@ def weekly(campus, first=FALL.first, last=FALL.last, **filters):
     return events_of(render_weekly_calendar(select_sections(campus.history, TERM, **filters), first, last))
 
 
-def displayed_meetings(events):
-    """Return the start and room of each meeting that a calendar application would show."""
-    meetings = []
-    for event in events.values():
-        starts = [parse(event["DTSTART"])]
-        if "RRULE" in event:
-            rule = "\n".join(f"{name}:{event[name]}" for name in ("RRULE", "EXDATE") if name in event)
-            starts = rrulestr(rule, dtstart=starts[0])
-        if event.get("STATUS") != "CANCELLED":
-            meetings += [(f"{start:%m-%d %H}", event.get("LOCATION")) for start in starts]
-    return sorted(meetings)
-
-
 def amend(campus, *hours):
     campus.correct(amendments=(Amendment(1, "Algebra", hours=parse_meeting_times(hours)),))
 
 
 def painted():
     """Return a term in which Algebra meets on Mondays at 12:00 in A-1, which is closed from October 12 to 23."""
-    campus = Campus(40, 40)
+    campus = FallCampus(40, 40)
     campus.book("Algebra", "MO 12:00-13:00", group="A")
     campus.close("A-1", TWO_WEEKS)
     return campus
@@ -105,7 +83,7 @@ def test_the_weekly_format_excludes_holidays_and_gives_moved_dates_their_own_eve
 
 
 def test_calendar_date_range_options_cannot_extend_beyond_the_term_dates():
-    campus = Campus(40)
+    campus = FallCampus(40)
     campus.book("Algebra", "MO 12:00-13:00")
     campus.book("Exam", "TU 09:00-10:00", weeks=["7"])
     two_weeks = displayed_meetings(weekly(campus, october(6), october(19)))
@@ -126,7 +104,7 @@ def test_a_rooms_calendar_has_only_the_dates_in_that_room(calendar):
 
 @pytest.mark.parametrize("calendar", [dated, weekly])
 def test_importing_the_file_after_each_change_leaves_exactly_the_current_meetings(calendar):
-    campus = Campus(40, 40)
+    campus = FallCampus(40, 40)
     campus.book("Algebra", *MO_WE)
     swap_mondays = {"at": (Period(parse_meeting_times(MO_WE[:1])),), "changes": (Change(1, "Algebra", "A-1", "A-2"),)}
     imported = calendar(campus)
@@ -156,7 +134,7 @@ def test_importing_the_file_after_each_change_leaves_exactly_the_current_meeting
 
 @pytest.mark.parametrize("calendar", [dated, weekly])
 def test_changing_meeting_times_keeps_event_uids_and_cancels_removed_meetings(calendar):
-    campus = Campus(40)
+    campus = FallCampus(40)
     campus.book("Algebra", "MO 08:00-09:00", "WE 10:00-11:00")
     before = calendar(campus)
     amend(campus, "WE 07:00-08:00")
@@ -177,7 +155,7 @@ def test_changing_term_dates_increments_the_icalendar_sequence():
 
 @pytest.mark.parametrize("calendar", [dated, weekly])
 def test_a_meeting_without_a_room_has_no_location(calendar):
-    campus = Campus(40)
+    campus = FallCampus(40)
     campus.book("Algebra", "MO 12:00-13:00")
     campus.close("A-1", TWO_WEEKS, allow_unplaced=True)
     assert [start[:5] for start, room in displayed_meetings(calendar(campus)) if room is None] == ["10-12", "10-19"]
@@ -185,7 +163,7 @@ def test_a_meeting_without_a_room_has_no_location(calendar):
 
 @pytest.mark.parametrize("calendar", [dated, weekly])
 def test_calendar_of_an_all_week_booking_shows_another_room_during_a_closure(calendar):
-    campus = Campus(40, 40)
+    campus = FallCampus(40, 40)
     campus.book("Office")
     campus.close("A-1", FALL.periods(october(12), october(13)))
     days = displayed_meetings(calendar(campus))
@@ -194,7 +172,7 @@ def test_calendar_of_an_all_week_booking_shows_another_room_during_a_closure(cal
 
 
 def test_cross_listed_sections_appear_under_every_name():
-    campus = Campus(40)
+    campus = FallCampus(40)
     campus.book("CHEM 3400", "MO 12:00-13:00", group="A", also=("BIOL 3560 B",))
     assert {event["SUMMARY"] for event in dated(campus, program="BIOL 3560").values()} == {"CHEM 3400 A / BIOL 3560 B"}
     assert dated(campus, program="BIOL") == {}

@@ -9,14 +9,14 @@ from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import LmdbLog
 from projections.rooms.commands import CloseTerm
 from tests.unit.ops.command import aulario
-from tests.unit.rooms.decisions.test_dates import ANA, MO_WE, TERM, Campus
+from tests.unit.rooms.fall_campus import ANA, MO_WE, TERM, FallCampus
 
 pytestmark = pytest.mark.slow
 
 
 @pytest.fixture(scope="module")
 def run(tmp_path_factory):
-    campus = Campus(40, 40)
+    campus = FallCampus(40, 40)
     campus.begin_epoch()
     campus.book("Algebra", *MO_WE)
     campus.set_log_time("2027-01-15")

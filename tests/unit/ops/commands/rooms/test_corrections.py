@@ -7,37 +7,22 @@ from datetime import date, timedelta
 
 import pytest
 
-from es.replication.fold import Fold
-from ops.services.bookings.correction_effects import (
-    applied_effects,
-    dry_run,
-    require_previewed_outcome,
-    with_alternative_room,
-)
+from ops.services.bookings.correction_effects import applied_effects, require_previewed_outcome, with_alternative_room
 from ops.services.bookings.correction_scope import CorrectionScope, InvalidCorrection
 from ops.services.bookings.corrections import CorrectionBuilder, find_concurrent_changes, room_search
 from ops.services.bookings.displaced_sections import moves_back_to_reopened_rooms
 from ops.text.corrections import section_state_in_words
 from ops.text.effects import effects_in_words
-from ops.text.translations import get_translations
 from projections.rooms.commands import NOT_FREE, Amendment, TermChangeResult
 from projections.rooms.domain.meeting_times import parse_meeting_times
-from projections.rooms.domain.moment import Moment
-from tests.unit.rooms.decisions.test_dates import MO_WE, Campus, october
+from tests.unit.ops.commands.rooms.fall_changes import EN, ES, tried
+from tests.unit.rooms.fall_campus import MO_WE, FallCampus, october
 
-EN, ES = get_translations("en"), get_translations("es")
 TWO_WEEKS = CorrectionScope(october(12), october(23))
 
 
 def term(campus, scope=CorrectionScope()):  # noqa: B008
     return CorrectionBuilder(campus.history, campus.command(), scope)
-
-
-def tried(campus, command, today=None):
-    state = Fold([campus.machine])
-    for batch in campus.batches:
-        state.apply(batch)
-    return dry_run(state, command, today and Moment(today, 0))
 
 
 def done(campus, command):
@@ -62,7 +47,7 @@ def reopened(campus, rooms, scope=CorrectionScope()):  # noqa: B008
 
 
 def test_closure_lists_sections_with_dates_and_unplaced_sections_first():
-    campus = Campus(60, 40)
+    campus = FallCampus(60, 40)
     campus.book("Zoology", "TU 08:00-10:00", seats=50)
     campus.book("Biology", *MO_WE)
     campus.book("Algebra", *MO_WE)
@@ -76,7 +61,7 @@ def test_closure_lists_sections_with_dates_and_unplaced_sections_first():
 
 
 def test_a_swap_of_one_meeting_leaves_the_others():
-    campus = Campus(40, 40)
+    campus = FallCampus(40, 40)
     campus.book("Algebra", *MO_WE)
     campus.book("Biology", *MO_WE)
     swap = term(campus, CorrectionScope(october(12), october(12), parse_meeting_times(["MO 09:00-10:00"]))).swap(
@@ -87,7 +72,7 @@ def test_a_swap_of_one_meeting_leaves_the_others():
 
 
 def test_when_option_selects_sections_by_meeting_and_moves_all_their_meetings():
-    campus = Campus(40, 40, 40)
+    campus = FallCampus(40, 40, 40)
     campus.book("Algebra", *MO_WE)
     done(campus, term(campus, CorrectionScope(hours=parse_meeting_times(MO_WE[:1]))).move("A-1", "A-2"))
     with pytest.raises(InvalidCorrection, check=lambda error: error.code == "unused_at_hours"):
@@ -117,7 +102,7 @@ def test_when_option_selects_sections_by_meeting_and_moves_all_their_meetings():
     ],
 )
 def test_dates_that_select_nothing_are_refused_in_both_languages(scope, message):
-    campus = Campus(40, 40)
+    campus = FallCampus(40, 40)
     campus.book("Algebra", *MO_WE)
     with pytest.raises(InvalidCorrection) as raised:
         term(campus, scope).move("A-1", None)
@@ -125,7 +110,7 @@ def test_dates_that_select_nothing_are_refused_in_both_languages(scope, message)
 
 
 def test_displaced_sections_return_only_on_the_reopened_dates():
-    campus = Campus(40, 40, 40)
+    campus = FallCampus(40, 40, 40)
     campus.book("Algebra", *MO_WE)
     done(campus, term(campus, TWO_WEEKS).close(["A-1"], move=True))
     done(campus, term(campus, CorrectionScope(october(21), october(21))).move("A-2", "A-3"))
@@ -137,7 +122,7 @@ def test_displaced_sections_return_only_on_the_reopened_dates():
 
 
 def test_a_meeting_does_not_return_to_a_room_that_is_partly_taken_or_still_closed():
-    campus = Campus(40, 40)
+    campus = FallCampus(40, 40)
     campus.book("Algebra", *MO_WE, "FR 08:00-10:00")
     hours = parse_meeting_times(["MO 09:00-10:00", "WE 09:00-10:00", "FR 09:00-10:00"])
     done(campus, term(campus, CorrectionScope(hours=hours)).close(["A-1"], move=True))
@@ -153,7 +138,7 @@ def test_a_meeting_does_not_return_to_a_room_that_is_partly_taken_or_still_close
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(12))
 def test_previews_are_applied_exactly_and_reopening_restores_every_meeting(seed):
-    rng, campus = random.Random(seed), Campus(30, 40, 50, 60)
+    rng, campus = random.Random(seed), FallCampus(30, 40, 50, 60)
     for number in range(12):
         start = rng.choice((8, 9, 10))
         days = rng.sample(["MO", "TU", "WE"], rng.randint(1, 2))
@@ -179,7 +164,7 @@ def test_previews_are_applied_exactly_and_reopening_restores_every_meeting(seed)
 
 
 def test_displaced_section_can_be_given_a_smaller_room_during_or_after_a_closure():
-    campus = Campus(60, 20)
+    campus = FallCampus(60, 20)
     campus.book("Algebra", *MO_WE, seats=50)
     before = meetings(campus)
     close = term(campus, TWO_WEEKS).close(["A-1"], move=True)._replace(allow_unplaced=True)
@@ -198,7 +183,7 @@ def test_displaced_section_can_be_given_a_smaller_room_during_or_after_a_closure
 
 
 def test_a_previewed_amendment_gets_the_room_shown_or_changes_nothing():
-    campus = Campus(30, 70, 80)
+    campus = FallCampus(30, 70, 80)
     campus.book("Algebra", *MO_WE)
     command = campus.command(amendments=(Amendment(1, "Algebra", 62, parse_meeting_times(["TU 08:00-10:00"])),))
     exact = require_previewed_outcome(command, tried(campus, command))
@@ -212,7 +197,7 @@ def test_a_previewed_amendment_gets_the_room_shown_or_changes_nothing():
 
 
 def test_conflict_reports_the_previewed_and_the_current_state():
-    campus = Campus(40, 40, 40)
+    campus = FallCampus(40, 40, 40)
     campus.book("Algebra", *MO_WE)
     campus.book("Biology", *MO_WE)
     stale, seq = term(campus).swap("A-1", "A-2"), campus.history.seq

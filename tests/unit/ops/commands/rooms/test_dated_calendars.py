@@ -13,10 +13,9 @@ from projections.rooms.commands import Release
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.history.store import RequestHistory
-from tests.unit.ops.commands.rooms.test_calendars import displayed_meetings, events_of
-from tests.unit.rooms import ruled_campus
-from tests.unit.rooms.decisions import test_dated_bookings
-from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, OPERATOR, TERM, TODAY, Campus, on
+from tests.unit.ops.commands.rooms.calendar_parser import displayed_meetings, events_of
+from tests.unit.rooms import ruled_campus, spring_campus
+from tests.unit.rooms.spring_campus import FROM_TODAY, OPERATOR, TERM, TODAY, SpringCampus, on
 
 
 @pytest.fixture(autouse=True)
@@ -57,7 +56,7 @@ CHANGES = {
 
 @pytest.mark.parametrize("change", CHANGES.values(), ids=CHANGES)
 def test_change_from_today_leaves_past_events_identical_and_updates_imported_files(change):
-    campus = Campus()
+    campus = SpringCampus()
     campus.book("algebra", seats=15)
     before, imported = dated(campus), weekly(campus)
     batches_before = len(campus.batches)
@@ -89,14 +88,14 @@ def test_change_from_today_leaves_past_events_identical_and_updates_imported_fil
     ],
 )
 def test_part_term_course_and_listed_dates_have_only_their_own_meetings(fields, starts):
-    campus = Campus()
+    campus = SpringCampus()
     campus.book("seminar", **fields)
     assert [start for start, _ in displayed_meetings(weekly(campus))] == starts
     assert [start[:5] for start, _ in displayed_meetings(dated(campus))] == [start[:5] for start in starts]
 
 
 def test_file_cancels_the_meetings_of_a_released_section_and_feed_omits_them():
-    campus = Campus()
+    campus = SpringCampus()
     campus.book("algebra")
     release(campus, "algebra")
     cancelled = [event for event in dated(campus).values() if event.get("STATUS") == "CANCELLED"]
@@ -109,7 +108,7 @@ def test_file_cancels_the_meetings_of_a_released_section_and_feed_omits_them():
 
 
 def test_feed_shows_the_title_and_no_other_detail():
-    campus = Campus()
+    campus = SpringCampus()
     campus.book("algebra", details=(("instructor", "Noether"), ("title", "Rings")))
     events = feed(campus, "A1").values()
     assert {event["SUMMARY"] for event in events} == {"Sistemas algebra: Rings"}
@@ -117,7 +116,7 @@ def test_feed_shows_the_title_and_no_other_detail():
 
 
 def test_meeting_that_starts_in_the_skipped_hour_keeps_its_length():
-    campus = Campus()
+    campus = SpringCampus()
     campus.book("observatory", hours=(), dates=(("2027-03-28", 150, 195),))
     [event] = dated(campus).values()
     assert (event["DTSTART"], event["DTEND"]) == ("20270328T013000Z", "20270328T021500Z")
@@ -126,8 +125,8 @@ def test_meeting_that_starts_in_the_skipped_hour_keeps_its_length():
 def test_calendar_of_a_joined_room_has_the_meetings_in_it_and_in_its_parts(monkeypatch):
     rooms = [Room(name, "classroom", "A", 30) for name in ("A1", "A2")]
     joined = Room("A1+A2", "classroom", "A", 60, parts=("A1", "A2"))
-    monkeypatch.setattr(test_dated_bookings, "ROOMS", Catalog.in_given_order([*rooms, joined]))
-    campus = Campus()
+    monkeypatch.setattr(spring_campus, "ROOMS", Catalog.in_given_order([*rooms, joined]))
+    campus = SpringCampus()
     campus.book("large", seats=55)
     campus.book("small", hours=parse_meeting_times(["TU 08:00-10:00"]), seats=20)
     assert find_feed_subject(RequestHistory.of(campus.batches), "room", "a1+a2", [TERM]) == "A1+A2"

@@ -6,62 +6,26 @@ from datetime import date
 
 import pytest
 
-from ops.services.bookings.booking_editor import BookingEditor, build_release_command
-from ops.services.bookings.correction_effects import applied_effects, require_previewed_outcome
+from ops.services.bookings.booking_editor import BookingEditor
 from ops.services.bookings.correction_scope import CorrectionScope, InvalidCorrection
 from ops.services.bookings.corrections import CorrectionBuilder
 from ops.services.bookings.displaced_sections import moves_back_to_reopened_rooms
 from ops.services.bookings.effect_records import effect_records
-from ops.text.effects import effects_in_words
 from ops.text.placements import amendments_in_words
-from projections.rooms.commands import CorrectPlacements, Release, SetTermDates
+from projections.rooms.commands import Release, SetTermDates
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.queries.effects import current_booking
-from tests.unit.ops.commands.rooms.test_corrections import EN, ES, tried
-from tests.unit.rooms.decisions.test_dates import ANA, FALL, MO_WE, TERM, Campus, october
+from tests.unit.ops.commands.rooms.fall_changes import EN, FROM_TODAY, TODAY, amend, apply, booking, on, release, tried
+from tests.unit.rooms.fall_campus import ANA, FALL, MO_WE, TERM, FallCampus, october
 
-TODAY = october(13)
-FROM_TODAY = CorrectionScope(today=TODAY)
-ALGEBRA = 1, "Algebra"
 REST_OF_TERM = "Mon Wed 8:00–10:00, October 14 to December 16 (19 meetings), in A-1"
 
 
 @pytest.fixture
 def campus():
-    campus = Campus(40, 70, 80)
+    campus = FallCampus(40, 70, 80)
     campus.book("Algebra", *MO_WE)
     return campus
-
-
-def on(day):
-    return CorrectionScope(day, day, today=TODAY)
-
-
-def booking(campus, name="Algebra"):
-    return current_booking(campus.history, 1, name)[1]
-
-
-def amend(campus, scope=FROM_TODAY, **values):
-    return BookingEditor(booking(campus), campus.command()).build_amendment(scope, **values)
-
-
-def release(campus, scope, name="Algebra"):
-    return build_release_command(campus.command(), (1, name), booking(campus, name), scope)
-
-
-def apply(campus, command):
-    """Apply a command, check that its answer equals its preview, and return the phrases that describe it."""
-    preview = tried(campus, command, TODAY)
-    assert preview.refusal is None
-    campus.do(require_previewed_outcome(command, preview) if isinstance(command, CorrectPlacements) else command)
-    effects = applied_effects(campus.history, command, campus.batches[-1].last_seq, TODAY)
-    # This campus records no moments, so the answer cannot tell which meetings had ended.
-    assert effects == [effect._replace(past=()) for effect in preview.effects]
-    english, spanish = (
-        [text for effect in effects for text in effects_in_words(effect, translate)] for translate in (EN, ES)
-    )
-    assert len(english) == len(spanish) and not set(english) & set(spanish)
-    return english
 
 
 def test_larger_enrollment_moves_only_meetings_from_today(campus):

@@ -21,7 +21,7 @@ from projections.rooms.queries.request_schedules import limited_closures
 from projections.rooms.queries.requests import RequestQuery
 from projections.rooms.queries.timetable import weekly_timetable
 from tests.unit.ops.command import aulario, json_lines
-from tests.unit.rooms.decisions.test_dates import FALL, MO_WE, TERM, TWO_WEEKS, Campus
+from tests.unit.rooms.fall_campus import FALL, MO_WE, TERM, TWO_WEEKS, FallCampus
 
 pytestmark = pytest.mark.slow
 
@@ -32,7 +32,7 @@ UNPLACED = "no room, October 14 and October 21"
 @pytest.fixture(scope="module")
 def campus():
     """Build a term in which the course Algebra must leave room A-1 for two weeks, and gets another only on Mondays."""
-    campus = Campus(40, 50)
+    campus = FallCampus(40, 50)
     campus.begin_epoch()
     campus.book("Algebra", *MO_WE, also=("Logic B",))
     campus.book("Botany", "WE 08:00-10:00")

@@ -15,7 +15,7 @@ from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
 from tests.unit.ops.command import aulario, json_lines
-from tests.unit.ops.log.test_replay_command import store
+from tests.unit.ops.log.stored_timetable import store
 from tests.unit.rooms.driver import Driver
 
 pytestmark = pytest.mark.slow

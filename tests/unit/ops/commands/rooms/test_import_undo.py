@@ -37,8 +37,8 @@ from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.requests import RequestQuery
 from projections.rooms.queries.undo import MeetingsEnded, UndoRefused, inverse_of, last_correction
 from tests.unit.rooms.attributed_campus import AttributedCampus
-from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, MONDAY, OPERATOR, TERM, TODAY, on
-from tests.unit.rooms.decisions.test_second_level import UpgradedCampus
+from tests.unit.rooms.spring_campus import FROM_TODAY, MONDAY, OPERATOR, TERM, TODAY, on
+from tests.unit.rooms.upgraded_campus import UpgradedCampus
 
 IMPORT = Attribution(import_id="wrong list")
 TUESDAY = parse_meeting_times(["TU 08:00-10:00"])

@@ -18,13 +18,12 @@ import pytest
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.program_client import NOT_LET_IN, NoAnswer
 from nodes.rooms.wire.schema import ProgramRequest, Receipt, Res
-from ops.cli import cli
 from ops.commands.rooms.bookings.request import _connection_advice, _result_lines
-from ops.commands.terminal.exit_codes import run_and_exit
 from ops.config.cluster_options import ClusterOptions
 from ops.config.directory import config_in_force
 from projections.rooms.domain.limits import TEXT_CHARS_MAX
 from tests.unit.ops.command import REPOSITORY, aulario, json_lines
+from tests.unit.ops.in_process_command import run
 from tests.waiting import WITHIN_S
 
 GRANTED = Res("t1", "ACCEPTED", None, None, ("C1", "C2"), ("L1",), (), Receipt(4, 19, "ab", 2))
@@ -133,14 +132,6 @@ def test_invalid_room_count_error_names_the_argument(
     code, stderr = run(["request", "--dir", str(cluster), "--faculty", "1", "--", "Física", *counts], capsys)
     assert code == 2
     assert argument_name in stderr.splitlines()[-1]
-
-
-def run(arguments: list[str], capsys: pytest.CaptureFixture[str]) -> tuple[int, str]:
-    """Run a command in this process. It must exit before it contacts the faculty."""
-    with pytest.raises(SystemExit) as exit_info:
-        run_and_exit(lambda: cli.main(arguments, prog_name="aulario", standalone_mode=False))
-    assert isinstance(exit_info.value.code, int)
-    return exit_info.value.code, capsys.readouterr().err
 
 
 # --- no answer

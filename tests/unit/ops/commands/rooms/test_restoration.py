@@ -12,7 +12,7 @@ from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import DirectoryActivated
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.history.store import RequestHistory
-from tests.unit.ops.commands.rooms.test_meeting_changes import (
+from tests.unit.ops.commands.rooms.spring_changes import (
     LISTED,
     SERIES,
     TWICE_A_DAY,
@@ -22,11 +22,11 @@ from tests.unit.ops.commands.rooms.test_meeting_changes import (
     course,
     select,
 )
-from tests.unit.rooms.decisions.test_dated_bookings import OPERATOR, TERM, Campus, on
+from tests.unit.rooms.spring_campus import OPERATOR, TERM, SpringCampus, on
 
 
 def booked(fields):
-    campus = Campus()
+    campus = SpringCampus()
     campus.do(ChangeDirectory("upgrade", DirectoryActivated(), OPERATOR))
     campus.book("course", seats=15, **fields)
     return campus

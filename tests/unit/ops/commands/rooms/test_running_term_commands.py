@@ -14,7 +14,7 @@ from projections.rooms.commands import Release
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from tests.unit.ops.command import aulario, json_lines
-from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, MONDAY, OPERATOR, TERM, TODAY, Campus, on
+from tests.unit.rooms.spring_campus import FROM_TODAY, MONDAY, OPERATOR, TERM, TODAY, SpringCampus, on
 
 pytestmark = pytest.mark.slow
 
@@ -32,7 +32,7 @@ def run(tmp_path_factory):
     As of today, the course Algebra has too few seats in room A1, Botany has released A2, and A1 is closed. A summer
     term begins on March 29.
     """
-    campus, directory = Campus(), tmp_path_factory.mktemp("campus")
+    campus, directory = SpringCampus(), tmp_path_factory.mktemp("campus")
     book(campus, "Algebra", seats=15, details=(("room", "=1+1"), ("teacher", "Ada Lovelace")))
     book(campus, "Botany", seats=30)
     book(campus, "Drawing", parse_meeting_times(["TH 08:00-10:00"]), seats=60, first="2027-03-04", last="2027-04-01")

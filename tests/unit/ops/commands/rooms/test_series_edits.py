@@ -14,9 +14,9 @@ from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import DirectoryActivated
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.term_calendar import Occurrence
-from tests.unit.ops.commands.rooms.test_corrections import EN, tried
-from tests.unit.ops.commands.rooms.test_dated_changes import (
+from tests.unit.ops.commands.rooms.fall_changes import (
     ALGEBRA,
+    EN,
     FROM_TODAY,
     TODAY,
     amend,
@@ -24,8 +24,9 @@ from tests.unit.ops.commands.rooms.test_dated_changes import (
     booking,
     on,
     release,
+    tried,
 )
-from tests.unit.rooms.decisions.test_dates import ANA, FALL, MO_WE, Campus, october
+from tests.unit.rooms.fall_campus import ANA, FALL, MO_WE, FallCampus, october
 
 TU_TH = parse_meeting_times(["TU 08:00-10:00", "TH 08:00-10:00"])
 FRIDAY = Occurrence(october(30), 600, 720)
@@ -33,7 +34,7 @@ FRIDAY = Occurrence(october(30), 600, 720)
 
 @pytest.fixture
 def campus():
-    campus = Campus(40, 70)
+    campus = FallCampus(40, 70)
     campus.do(ChangeDirectory("upgrade", DirectoryActivated(), ANA))
     campus.book("Algebra", *MO_WE)
     return campus

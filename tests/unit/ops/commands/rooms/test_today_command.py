@@ -10,8 +10,8 @@ from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from projections.rooms.commands import Amendment, CorrectPlacements
 from tests.unit.ops.command import aulario, json_lines
-from tests.unit.ops.log.test_replay_command import store
-from tests.unit.rooms.decisions.test_dates import ANA, MO_WE, TERM, TWO_WEEKS, Campus
+from tests.unit.ops.log.stored_timetable import store
+from tests.unit.rooms.fall_campus import ANA, MO_WE, TERM, TWO_WEEKS, FallCampus
 
 pytestmark = pytest.mark.slow
 
@@ -20,7 +20,7 @@ pytestmark = pytest.mark.slow
 def today(tmp_path_factory):
     directory = tmp_path_factory.mktemp("campus")
     assert aulario("init", "--dir", directory).returncode == 0
-    campus = Campus(40, 40)
+    campus = FallCampus(40, 40)
     campus.begin_epoch()
     campus.book("Algebra", *MO_WE)
     campus.book("Biology", *MO_WE)
@@ -46,7 +46,7 @@ def test_json_and_csv_have_one_row_for_each_decision(today):
 
 
 def test_at_lists_the_classes_that_were_over_capacity_then(tmp_path):
-    campus = Campus(40)
+    campus = FallCampus(40)
     campus.begin_epoch()
     campus.book("Algebra", *MO_WE)
     for day, seats in (("2026-09-14", 45), ("2026-10-12", 35)):

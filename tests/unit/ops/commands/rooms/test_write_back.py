@@ -25,7 +25,7 @@ from projections.rooms.commands import Amendment, Release
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from tests.unit.ops.lists.files import open_document, workbook
-from tests.unit.rooms.decisions.test_dates import ANA, FALL, MO_WE, TERM, TWO_WEEKS, Campus
+from tests.unit.rooms.fall_campus import ANA, FALL, MO_WE, TERM, TWO_WEEKS, FallCampus
 from tests.unit.rooms.planning.registrar import Registrar
 
 FACULTIES = {1: "Science", 2: "Arts"}
@@ -66,7 +66,7 @@ def cells(data, sheet=0):
 
 
 def test_every_row_gets_its_room_or_the_reason_why_it_has_none():
-    campus = Campus(40)
+    campus = FallCampus(40)
     text = (
         HEADER
         + ALGEBRA
@@ -90,13 +90,13 @@ def test_every_row_gets_its_room_or_the_reason_why_it_has_none():
 
 
 def test_note_column_reflects_closures_and_amendments():
-    campus = Campus(40, 50)
+    campus = FallCampus(40, 50)
     imported(campus, HEADER + ALGEBRA)
     campus.close("A-1", TWO_WEEKS)
     assert results(campus, HEADER + ALGEBRA) == [("A-1", "October 12 to 21: A-2")]
     campus.close("A-2", TWO_WEEKS, allow_unplaced=True)
     assert results(campus, HEADER + ALGEBRA) == [("A-1", "October 12 to 21: no room")]
-    campus = Campus(40)
+    campus = FallCampus(40)
     [algebra] = imported(campus, HEADER + ALGEBRA)
     campus.correct(amendments=(Amendment(1, algebra, seats=62, hours=parse_meeting_times(["TU 08:00-10:00"])),))
     too_small = "over capacity: 62 students, 40 seats in A-1"
@@ -105,14 +105,14 @@ def test_note_column_reflects_closures_and_amendments():
 
 
 def test_cross_listed_sections_show_their_room_under_each_name():
-    campus = Campus(70)
+    campus = FallCampus(70)
     send(campus, "both", "Algebra", Requirements(60, hours=parse_meeting_times(MO_WE), group="01", also=("Logic B",)))
     expected = [("A-1", "cross-listed: Algebra 01, Logic B")] * 2
     assert results(campus, HEADER + ALGEBRA + "Logic,B,30,Mo We 8:00-10:00\n") == expected
 
 
 def test_separately_requested_rows_and_parallel_classes_get_their_own_rooms():
-    campus = Campus(40, 50)
+    campus = FallCampus(40, 50)
     campus.book("Other", "WE 08:00-10:00")
     text = HEADER + "Algebra,01,30,Mo 8:00-10:00\nAlgebra,01,30,We 8:00-10:00\n" + "Lab,,30,Fr 8:00-10:00\n" * 3
     imported(campus, text, apart=True)
@@ -120,7 +120,7 @@ def test_separately_requested_rows_and_parallel_classes_get_their_own_rooms():
 
 
 def test_each_section_is_read_apart_or_combined_like_its_bookings():
-    campus = Campus(40, 50)
+    campus = FallCampus(40, 50)
     campus.book("Other", "WE 08:00-10:00")
     algebra = "Algebra,01,30,Mo 8:00-10:00\nAlgebra,01,30,We 8:00-10:00\n"
     ethics = "Ethics,01,10,Tu 8:00-9:00\nEthics,01,10,Th 8:00-9:00\n"
@@ -130,7 +130,7 @@ def test_each_section_is_read_apart_or_combined_like_its_bookings():
 
 
 def test_section_that_got_rooms_only_apart_does_not_show_its_earlier_denial():
-    campus = Campus(40)
+    campus = FallCampus(40)
     campus.book("Other", "WE 08:00-10:00")
     text = HEADER + "Algebra,01,30,Mo 8:00-10:00\nAlgebra,01,30,We 8:00-10:00\n"
     imported(campus, text)
@@ -141,14 +141,14 @@ def test_section_that_got_rooms_only_apart_does_not_show_its_earlier_denial():
 
 @pytest.mark.parametrize("hours", ["Mo 8:00-10:00", "Mo We 8:00-10:00", "We 10:00-9:00"])
 def test_line_imported_apart_shows_its_room_beside_a_denied_or_invalid_line(hours):
-    campus = Campus(40)
+    campus = FallCampus(40)
     text = f"{HEADER}Algebra,01,30,Mo 8:00-10:00\nAlgebra,01,30,{hours}\n"
     imported(campus, text, apart=True)
     assert [room for room, _ in results(campus, text)] == ["A-1", ""]
 
 
 def test_a_denied_exam_does_not_show_the_room_of_its_classes():
-    campus = Campus(40)
+    campus = FallCampus(40)
     imported(campus, HEADER + ALGEBRA)
     exams = "Course,Section,Students,Date,Start,End\nAlgebra,01,30,2026-10-14,8:00,10:00\n"
     assert results(campus, exams) == [("", f"not requested in term {TERM}")]
@@ -157,7 +157,7 @@ def test_a_denied_exam_does_not_show_the_room_of_its_classes():
 
 
 def test_faculty_must_be_specified_only_if_several_faculties_have_the_section():
-    campus = Campus(40, 50)
+    campus = FallCampus(40, 50)
     imported(campus, HEADER + ALGEBRA)
     imported(campus, HEADER + ALGEBRA, faculty_id=2)
     assert results(campus, HEADER + ALGEBRA) == [("", "several faculties have this section: specify the faculty")]
@@ -166,7 +166,7 @@ def test_faculty_must_be_specified_only_if_several_faculties_have_the_section():
 
 
 def test_requests_for_the_whole_week_list_all_their_rooms():
-    campus, text = Campus(40, 40, 40), "Program,Classrooms\nPhysics,2\nPhysics,1\nTotal,3\n"
+    campus, text = FallCampus(40, 40, 40), "Program,Classrooms\nPhysics,2\nPhysics,1\nTotal,3\n"
     imported(campus, text)
     assert results(campus, text) == [("A-1; A-2", ""), ("A-3", ""), ("", "skipped: this row is a total")]
 
@@ -175,7 +175,7 @@ def test_requests_for_the_whole_week_list_all_their_rooms():
 def test_annotating_a_csv_file_preserves_its_text_and_adds_result_columns_once(encoding):
     lines = ["Año 2026", "", "Curso;Grupo;Horario;Notas", '"Física";="01";Lu 8-10;"a;\n""b"""', "Óptica;2;Ma 8-10"]
     added = ["", "", ";Aulario room;Aulario note", ";A-1;", ";;A-1;"]
-    campus, data = Campus(40, 50), "\r\n".join(lines).encode(encoding)
+    campus, data = FallCampus(40, 50), "\r\n".join(lines).encode(encoding)
     imported(campus, data)
     copy = copy_of(campus, data)
     assert copy == ("\r\n".join(map(str.__add__, lines, added)).encode(encoding), None)
@@ -184,7 +184,7 @@ def test_annotating_a_csv_file_preserves_its_text_and_adds_result_columns_once(e
 
 
 def test_annotated_csv_escapes_formula_like_room_names_and_converts_to_utf8_if_needed():
-    campus, data = Campus(40, name="=Ł{}"), (HEADER + "Física,01,30,Mo 8:00-10:00\n").encode("cp1252")
+    campus, data = FallCampus(40, name="=Ł{}"), (HEADER + "Física,01,30,Mo 8:00-10:00\n").encode("cp1252")
     imported(campus, data)
     copy = copy_of(campus, data)
     assert copy.converted_to == "utf-8"
@@ -204,7 +204,7 @@ def test_a_workbook_keeps_its_other_parts_formulas_and_formats():
         sheet.write_row(3, 0, ["Algebra", "01", None, "Mo 8:00-10:00"])
         sheet.write_formula(3, 2, "=10*3", None, 30)
         sheet.write_comment(3, 0, "Needs chalk")
-    campus = Campus(40, name="=<{}>")
+    campus = FallCampus(40, name="=<{}>")
     imported(campus, file.getvalue())
     copy = copy_of(campus, file.getvalue())
     assert copy.converted_to is None
@@ -231,7 +231,7 @@ def test_autofilter_or_table_is_extended_to_the_added_columns(as_table):
         else:
             sheet.autofilter("A1:C2")
 
-    campus, data = Campus(40), workbook([titles, ["Algebra", "A", "Mo 8-10"]], change=add_filter)
+    campus, data = FallCampus(40), workbook([titles, ["Algebra", "A", "Mo 8-10"]], change=add_filter)
     imported(campus, data)
     copy = ZipFile(BytesIO(copy_of(campus, copy_of(campus, data).data).data))
     part = fromstring(copy.read("xl/tables/table1.xml" if as_table else "xl/worksheets/sheet1.xml"))
@@ -248,7 +248,7 @@ def test_autofilter_or_table_is_extended_to_the_added_columns(as_table):
 def test_columns_are_added_after_each_sheets_last_column():
     first = [["Course", "Section", "Hours"], ["Algebra", "A", "Mo 8-10"]]
     second = [["Hours", "Course", "Section", "Students"], ["Mo 8-10", "Botany", "A", 20]]
-    campus, data = Campus(40, 50), workbook(first, second, names="Science,Arts")
+    campus, data = FallCampus(40, 50), workbook(first, second, names="Science,Arts")
     imported(campus, data, faculty_id=None, sheets=["*"])
     copy = copy_of(campus, data, sheets=["*"]).data
     assert (cells(copy, 0)[1][3:], cells(copy, 1)[1][4:]) == (["A-1", ""], ["A-2", ""])
@@ -257,7 +257,7 @@ def test_columns_are_added_after_each_sheets_last_column():
 @pytest.mark.slow
 def test_other_spreadsheets_become_xlsx_with_their_values():
     rows = ["Course", "Section", "Hours"], ["Algebra|2", "01|2", "Mo 8-10"], ["", "", "We 8-10"]
-    campus, data = Campus(40), open_document(*rows)
+    campus, data = FallCampus(40), open_document(*rows)
     ids = imported(campus, data)
     copy = copy_of(campus, data)
     assert copy.converted_to == "xlsx"
@@ -267,13 +267,13 @@ def test_other_spreadsheets_become_xlsx_with_their_values():
 
 def test_reimporting_an_annotated_file_is_idempotent_and_prefers_its_listed_rooms():
     text = HEADER + ALGEBRA + "Lab,,30,Fr 8:00-10:00\n" * 2 + "Thesis,01,1,\n"
-    campus = Campus(40, 50)
+    campus = FallCampus(40, 50)
     ids = imported(campus, text)
     campus.close("A-1", None)
     copy, events = copy_of(campus, text).data, len(campus.batches)
     assert imported(campus, copy) == ids
     assert len(campus.batches) == events
-    following = Campus(40, 50)
+    following = FallCampus(40, 50)
     imported(following, copy)
     assert [room for room, _ in results(following, copy)] == ["A-2", "A-2", "A-2", ""]
 

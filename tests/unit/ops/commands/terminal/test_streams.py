@@ -18,7 +18,7 @@ import pytest
 from ops.log.reader import open_log_readonly
 from tests.process.running_cluster import WITHIN_S, wait_for
 from tests.unit.ops.command import REPOSITORY
-from tests.unit.ops.log.test_command import append
+from tests.unit.ops.log.node_logs import append
 
 pytestmark = pytest.mark.slow
 

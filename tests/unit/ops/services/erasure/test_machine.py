@@ -36,8 +36,8 @@ from projections.rooms.directory.events import RolesAssigned
 from projections.rooms.domain.attribution import OIDC, Attribution
 from tests.unit.ops.command import aulario
 from tests.unit.ops.services.erasure.campus import ANA, JUANA, NOTE, campus_with_ana, files_with_traces
-from tests.unit.ops.test_full_disk import disk as disk
-from tests.unit.ops.test_full_disk import mount
+from tests.unit.ops.small_disk import disk as disk
+from tests.unit.ops.small_disk import mount
 from tests.unit.rooms.ruled_campus import weekly
 
 pytestmark = pytest.mark.slow

@@ -16,9 +16,9 @@ from projections.rooms.audit.checker import (
 from projections.rooms.commands import Change, CloseTerm
 from projections.rooms.directory.erasure import find_erasure_orders
 from tests.unit.ops.command import aulario
-from tests.unit.ops.log.test_replay_command import store
+from tests.unit.ops.log.stored_timetable import store
 from tests.unit.ops.services.erasure.campus import JUANA, campus_with_ana
-from tests.unit.rooms.audit.test_checker import receipt
+from tests.unit.rooms.driver import receipt
 from tests.unit.rooms.ruled_campus import OPERATOR, TERM, weekly
 
 ONLY_THE_HASH_DIFFERS = ", but the log has another hash; the checked contents match"

@@ -26,33 +26,15 @@ from projections.rooms.domain.attribution import OIDC, Attribution
 from projections.rooms.domain.origin import Origin, short_digest
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.personal_data import ACCOUNT, rewrite_event
-from projections.rooms.replay import VerifiedReplay
 from projections.rooms.upcast import record_of
 from tests.replay.generated_history import GeneratedHistory
-from tests.replay.kept_logs import event_digest, full_history, open_stored_log, stored_log_names
+from tests.replay.kept_logs import full_history, open_stored_log, stored_log_names
 from tests.unit.ops.services.erasure.campus import ANA, JUANA, NAMES, NOTE, ErasureCampus, campus_with_ana, imported
+from tests.unit.ops.services.erasure.rewriting import rewrite
 from tests.unit.rooms.directory.office import grant, hash_of, holder_of
 from tests.unit.rooms.ruled_campus import NEXT_WEEK, OPERATOR, TERM, on, weekly
 
 ANA_AS_COORDINATOR = Attribution(ANA, OIDC, role="faculty:1")
-
-
-def rewrite(batches, order_seq, order):
-    """Return the rewritten batches, after checking the rules and each event's effect on the allocations."""
-    rewriter = LogRewriter({order_seq: order})
-    new_batches = [rewriter.rewrite(batch) for batch in batches]
-    assert VerifiedReplay().apply(new_batches) == VerifiedReplay().apply(batches)
-    assert [(each.epoch, each.last_seq, each.ts_us) for each in new_batches] == [
-        (each.epoch, each.last_seq, each.ts_us) for each in batches
-    ]
-    assert allocations_by_event(RequestHistory.of(new_batches)) == allocations_by_event(RequestHistory.of(batches))
-    assert event_digest(new_batches) == event_digest(batches)
-    return new_batches
-
-
-def allocations_by_event(history):
-    steps = (step for seq in range(1, history.seq + 1) for step in history.steps_at(seq))
-    return [(step.seq, step.after.key, step.after.state, step.after.hours, step.after.placements) for step in steps]
 
 
 def erase(campus, order_seq=None):

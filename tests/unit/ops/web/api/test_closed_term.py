@@ -16,14 +16,14 @@ from ops.web.api.reading.requests import RequestFilters, list_requests
 from ops.web.api.reading.rooms import RoomQuery, list_rooms
 from ops.web.live.log_follower import LogFollower
 from projections.rooms.commands import CloseTerm
-from tests.unit.rooms.decisions.test_dates import ANA, MO_WE, TERM, Campus
+from tests.unit.rooms.fall_campus import ANA, MO_WE, TERM, FallCampus
 
 
 @pytest.fixture
 def get(request, tmp_path, monkeypatch):
     """Call a route of a cluster whose term is closed: by default, after its last day."""
     monkeypatch.setenv("AULARIO_NOW", "2027-02-01")
-    campus = Campus(40)
+    campus = FallCampus(40)
     campus.book("Algebra", *MO_WE)
     campus.set_log_time(getattr(request, "param", "2027-01-15"))
     campus.do(CloseTerm(TERM, ANA))

@@ -13,7 +13,7 @@ from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.reading.door_sign import DayQuery, get_day
 from ops.web.api.reading.rooms import RoomQuery, list_rooms
 from ops.web.live.log_follower import LogFollower
-from tests.unit.rooms.decisions.test_dates import MO_WE, TERM, Campus
+from tests.unit.rooms.fall_campus import MO_WE, TERM, FallCampus
 
 ZONE = ZoneInfo("America/New_York")
 AUDITOR = AccessGrant(TOKEN, "", "sign", 0, keys={principal("auditor:sign"): ""})
@@ -21,7 +21,7 @@ AUDITOR = AccessGrant(TOKEN, "", "sign", 0, keys={principal("auditor:sign"): ""}
 
 @pytest.fixture
 def campus():
-    campus = Campus(40)
+    campus = FallCampus(40)
     campus.book("Algebra", *MO_WE)
     return campus
 

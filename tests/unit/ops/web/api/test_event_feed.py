@@ -11,7 +11,7 @@ from ops.web.api.problems import ApiError
 from ops.web.api.reading import event_feed
 from ops.web.live.log_follower import LogFollower
 from projections.rooms.history.export import EventExporter
-from tests.unit.ops.web.rooms.test_log_follower import a_history, store, until
+from tests.unit.ops.web.server_logs import a_history, store, until
 
 
 @pytest.fixture

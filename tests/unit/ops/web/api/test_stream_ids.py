@@ -16,12 +16,12 @@ from ops.web.api.reading.events import EventQuery, EventReaders, list_events
 from ops.web.api.tokens import READ_ONLY, create_token
 from ops.web.live.log_follower import LogFollower
 from tests.unit.ops.command import aulario
-from tests.unit.rooms.decisions.test_dates import MO_WE, Campus
+from tests.unit.rooms.fall_campus import MO_WE, FallCampus
 from tests.waiting import WITHIN_S
 
 
 def batches_with(second_course):
-    campus = Campus(40, 40)
+    campus = FallCampus(40, 40)
     campus.book("Algebra", *MO_WE)
     campus.book(second_course, *MO_WE)
     return campus.batches

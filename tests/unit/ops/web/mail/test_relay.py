@@ -13,7 +13,7 @@ from nodes.config.file import load, render_toml
 from ops.web.mail.relay import MessageRefused
 from tests.certificates import AUTHORITY, write_certificate
 from tests.mail_server import DROP, MailServer, mail_server
-from tests.unit.ops.cluster.test_keys import aulario
+from tests.unit.ops.in_process_command import aulario
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:Session.login_data is deprecated")]
 

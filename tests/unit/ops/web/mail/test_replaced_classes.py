@@ -13,8 +13,7 @@ from projections.rooms.commands import CloseTerm, Release
 from tests.property.replaced_classes import ACTOR
 from tests.unit.ops.web.mail.campus import CONFIG
 from tests.unit.rooms.planning.campus import TERM
-from tests.unit.rooms.planning.registrar import OPERATOR
-from tests.unit.rooms.planning.test_row_instructors import ANA, BO, CY, open_registrar
+from tests.unit.rooms.planning.registrar import ANA, BO, CY, OPERATOR, open_registrar
 
 HEADER = "Course,Students,Hours,accounts\n"
 

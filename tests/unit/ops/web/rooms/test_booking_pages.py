@@ -21,9 +21,10 @@ from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.term_rules import EVERYONE, FACULTY_ROLE, REQUESTER_ROLE, TermRules
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.availability import Availability
-from tests.unit.ops.commands.rooms.test_meeting_changes import select
-from tests.unit.ops.web.test_dated_views import Site, set_clock  # noqa: F401 - an automatic fixture
-from tests.unit.rooms.decisions.test_dated_bookings import OPERATOR, TERM, TODAY, Campus, on
+from tests.unit.ops.commands.rooms.spring_changes import select
+from tests.unit.ops.web.dated_site import Site
+from tests.unit.ops.web.dated_site import set_clock as set_clock
+from tests.unit.rooms.spring_campus import OPERATOR, TERM, TODAY, SpringCampus, on
 
 FORM = "/pedir/aula?id=1&fecha=2027-03-15&desde=09:00&hasta=11:00"
 
@@ -31,7 +32,7 @@ FORM = "/pedir/aula?id=1&fecha=2027-03-15&desde=09:00&hasta=11:00"
 @pytest.fixture
 def campus():
     """Return a campus on which `course` has room A1 on Mondays from 8 to 10."""
-    campus = Campus()
+    campus = SpringCampus()
     campus.book("course", seats=15, details=(("instructor", "Noether <i>"), ("title", "Rings")))
     return campus
 
@@ -245,7 +246,7 @@ def test_navigation_opens_the_short_form_unless_the_term_is_allocated_by_the_wee
     assert '<a href="/pedir/aula"' in site.get("/hoy")
     assert site.redirect("/pedir/aula").startswith("/pedir/aula?fecha=2027-03-10&desde=10:00&hasta=11:00&id=")
     (tmp_path / "weekly").mkdir()
-    weekly_site = Site(Campus(), tmp_path / "weekly")
+    weekly_site = Site(SpringCampus(), tmp_path / "weekly")
     weekly_site.campus.book("all-week", hours=())
     assert weekly_site.redirect("/pedir/aula") == "/pedir"
 

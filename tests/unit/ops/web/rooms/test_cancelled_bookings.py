@@ -10,9 +10,10 @@ from projections.rooms.history.export import EventExporter
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import AllocationHistory
 from projections.rooms.queries.allocations_from_export import AllocationsFromExport
-from tests.unit.ops.commands.rooms.test_meeting_changes import select
-from tests.unit.ops.web.test_dated_views import Site, set_clock  # noqa: F401 - an automatic fixture
-from tests.unit.rooms.decisions.test_dated_bookings import OPERATOR, TERM, Campus
+from tests.unit.ops.commands.rooms.spring_changes import select
+from tests.unit.ops.web.dated_site import Site
+from tests.unit.ops.web.dated_site import set_clock as set_clock
+from tests.unit.rooms.spring_campus import OPERATOR, TERM, SpringCampus
 
 SEQUELS = {
     "nothing": lambda campus: None,
@@ -24,7 +25,7 @@ SEQUELS = {
 
 @pytest.fixture
 def campus():
-    campus = Campus()
+    campus = SpringCampus()
     campus.book("course", seats=15)
     campus.do(select(campus, "02-22 08", later=True).cancel())
     return campus

@@ -12,7 +12,7 @@ from es.log.chain_rules import head_of
 from nodes.config.cluster import single_host_config
 from ops.log.subprocess_reader import SubprocessIterator
 from ops.web.actions.dry_runs import read_committed_state
-from tests.unit.ops.web.rooms.test_log_follower import a_history, store
+from tests.unit.ops.web.server_logs import a_history, store
 
 COMMITTED = a_history("first").batches
 LATER = a_history("first", "second").batches[len(COMMITTED) :]

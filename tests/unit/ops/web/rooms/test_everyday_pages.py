@@ -9,15 +9,16 @@ import pytest
 
 from projections.rooms.commands import PlacementChange
 from projections.rooms.domain.requirements import Requirements
-from tests.unit.ops.web.test_dated_views import DETAILS, Site, release, set_clock  # noqa: F401
-from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, MONDAY, TERM, Campus, on
+from tests.unit.ops.web.dated_site import DETAILS, Site, release
+from tests.unit.ops.web.dated_site import set_clock as set_clock
+from tests.unit.rooms.spring_campus import FROM_TODAY, MONDAY, TERM, SpringCampus, on
 
 pytestmark = pytest.mark.slow
 
 
 @pytest.fixture
 def site(tmp_path):
-    campus = Campus()
+    campus = SpringCampus()
     campus.book("algebra", seats=15, details=DETAILS)
     new_site = Site(campus, tmp_path)
     new_site.read_log()
@@ -74,7 +75,7 @@ def test_meeting_without_a_room_is_a_warning(site):
     assert '<span class="problem">no room, March 15</span>' in site.get("/solicitudes")
 
 
-def test_start_page_links_three_weeks_of_the_term_to_the_day_grid(site, set_clock):  # noqa: F811
+def test_start_page_links_three_weeks_of_the_term_to_the_day_grid(site, set_clock):
     days = links(site, "/hoy", "date")
     assert len(days) == 21
     assert (days[0], days[-1]) == ("/aulas?periodo=spring&fecha=2027-03-01", "/aulas?periodo=spring&fecha=2027-03-21")

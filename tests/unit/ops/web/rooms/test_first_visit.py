@@ -22,9 +22,10 @@ from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
-from tests.unit.ops.web.test_dated_views import Site, set_clock  # noqa: F401 - an automatic fixture
-from tests.unit.rooms.decisions.test_dated_bookings import MONDAY, OPERATOR, ROOMS, TERM, Campus
+from tests.unit.ops.web.dated_site import Site
+from tests.unit.ops.web.dated_site import set_clock as set_clock
 from tests.unit.rooms.driver import Driver
+from tests.unit.rooms.spring_campus import MONDAY, OPERATOR, ROOMS, TERM, SpringCampus
 
 pytestmark = pytest.mark.slow
 
@@ -32,7 +33,7 @@ DATES = "2027-02-22", "2027-04-09"
 ALL_STEPS = ["Import rooms", "Set term dates", "Import courses", "Set the rules"]
 
 
-class NewCampus(Campus):
+class NewCampus(SpringCampus):
     """A campus as `aulario up` leaves it, with the sample rooms and no term in its log."""
 
     def __init__(self):

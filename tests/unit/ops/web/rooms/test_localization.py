@@ -28,10 +28,11 @@ from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
-from tests.unit.nodes.rooms.faculty.test_core import Faculty, only
-from tests.unit.rooms.decisions import test_dated_bookings, test_read_position
-from tests.unit.rooms.decisions.test_dates import MO_WE, Campus
+from tests.unit.nodes.rooms.faculty.simulated_faculty import Faculty, only
+from tests.unit.rooms.decisions import restarting_primary
 from tests.unit.rooms.driver import Driver, request
+from tests.unit.rooms.fall_campus import MO_WE, FallCampus
+from tests.unit.rooms.spring_campus import SpringCampus
 
 REPOSITORY = next(path for path in Path(__file__).parents if (path / "pyproject.toml").exists())
 TERM, ANA = "2025-2", "operator:ana"
@@ -138,7 +139,7 @@ def test_a_worker_process_encodes_the_code_and_values(encoding, command, code, v
 
 
 def refused_dates():
-    campus = Campus(40)
+    campus = FallCampus(40)
     campus.book("Algebra", *MO_WE)
     campus.book("Exam", "MO 09:00-11:00", weeks=["2"])
     return [
@@ -156,7 +157,7 @@ def test_refused_term_dates_are_translated():
 
 
 def refused_by_other_bookings():
-    campus = test_dated_bookings.Campus()
+    campus = SpringCampus()
     campus.book("algebra", seats=15)
     campus.book("exam", hours=(), dates=(("2027-04-08", 480, 600),))
     campus.set_dates("summer", "2027-04-05", "2027-05-28")
@@ -172,11 +173,11 @@ def test_refusals_that_name_other_bookings_are_translated():
 
 
 def overtaken_releases():
-    dates = SetTermDates("d", test_read_position.TERM, ANA, "2031-02-03", "2031-04-25")
-    for change in (dates, test_read_position.MOVE):
-        primary = test_read_position.Primary()
+    dates = SetTermDates("d", restarting_primary.TERM, ANA, "2031-02-03", "2031-04-25")
+    for change in (dates, restarting_primary.MOVE):
+        primary = restarting_primary.Primary()
         primary.apply(change)
-        yield primary.machine.decide(test_read_position.RELEASE._replace(read_seq=1), 0).answer
+        yield primary.machine.decide(restarting_primary.RELEASE._replace(read_seq=1), 0).answer
 
 
 def test_every_reason_code_is_documented_with_its_values():

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from datetime import timedelta
 
 import pytest
@@ -10,14 +9,15 @@ import pytest
 from ops.config.time_zone import local_datetime
 from projections.rooms.commands import Release
 from projections.rooms.domain.meeting_times import parse_meeting_times
-from tests.unit.ops.web.test_dated_views import Site, set_clock  # noqa: F401
-from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, OPERATOR, TERM, Campus, on
+from tests.unit.ops.web.dated_site import Site, listed_events
+from tests.unit.ops.web.dated_site import set_clock as set_clock
+from tests.unit.rooms.spring_campus import FROM_TODAY, OPERATOR, TERM, SpringCampus, on
 
 
 @pytest.fixture
 def site(tmp_path):
     """Return a site whose `events` has the number of the last event of each step."""
-    campus = Campus()
+    campus = SpringCampus()
     steps = {
         "algebra": lambda: campus.book("algebra", seats=15),  # Mondays in A1
         "choir": lambda: campus.book(
@@ -37,10 +37,6 @@ def site(tmp_path):
         new_site.events[name] = campus.batches[-1].last_seq
     assert len(set(new_site.events.values())) == len(steps), "a step was refused"
     return new_site
-
-
-def listed_events(site, query):
-    return {int(seq) for seq in re.findall(r'id="event-(\d+)"', site.get(f"/registro?{query}"))}
 
 
 @pytest.mark.parametrize(

@@ -6,15 +6,13 @@ import asyncio
 import os
 import signal
 import time
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, closing
 from multiprocessing import active_children
 from pathlib import Path
 
 import pytest
 
-from es.codec import Batch
-from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import DATA_FILE, LmdbLog
 from nodes.config.cluster import ClusterConfig, single_host_config
 from nodes.replication.snapshots.files import SnapshotFiles
@@ -23,11 +21,9 @@ from ops.log.update_stream import PORTION_BATCHES
 from ops.web.live import log_follower as module
 from ops.web.live.log_follower import HistoryUpdate, LogFollower
 from projections.rooms.commands import CorrectPlacements, SetTermDates
-from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.requests import search_bookings
-from tests.unit.rooms.driver import Driver
+from tests.unit.ops.web.server_logs import a_history, store, until
 from tests.waiting import WITHIN_S
 
 pytestmark = pytest.mark.slow
@@ -43,23 +39,6 @@ def config(tmp_path: Path) -> ClusterConfig:
     return single_host_config(tmp_path, cluster_id="campus", faculties=1)
 
 
-def a_history(*transactions: str) -> Driver:
-    driver = Driver(RoomsMachine(default_catalog()))
-    driver.begin_epoch()
-    for name in transactions:
-        driver.allocate(name, 7, 2)
-    return driver
-
-
-def store(config: ClusterConfig, server: str, batches: list[Batch], *, is_committed: bool = True) -> None:
-    """Add batches to a server's log."""
-    path = next(entry.data for entry in config.servers if entry.name == server)
-    is_new = not (path / DATA_FILE).exists()
-    log = LmdbLog.create(path, NodeIdentity("campus", server, "7f3e")) if is_new else LmdbLog.open(path)
-    log.write(LogWrite(batches, commit_seq=batches[-1].last_seq if is_committed else None))
-    log.close()
-
-
 @asynccontextmanager
 async def following(config: ClusterConfig) -> AsyncIterator[tuple[LogFollower, list[HistoryUpdate]]]:
     changes: list[HistoryUpdate] = []
@@ -70,13 +49,6 @@ async def following(config: ClusterConfig) -> AsyncIterator[tuple[LogFollower, l
     finally:
         await follower.stop()
     assert active_children() == []
-
-
-async def until(condition: Callable[[], object]) -> None:
-    deadline_s = time.monotonic() + WITHIN_S
-    while not condition():
-        assert time.monotonic() < deadline_s
-        await asyncio.sleep(0.02)
 
 
 def test_event_committed_in_either_log_is_applied_once(config: ClusterConfig) -> None:

@@ -12,7 +12,7 @@ from es.log.chain_rules import head_of
 from ops.config.directory import config_in_force
 from ops.web.live.log_verification import ALTERED, DAMAGED, SIGNED, UNSHOWN, LogVerification, LogVerifier
 from tests.contract.chains import chain
-from tests.unit.ops.log.test_verify import batches_of, keep, own_history, signed, store
+from tests.unit.ops.log.node_logs import batches_of, keep, own_history, signed, store
 
 
 def verify_logs(directory: Path) -> LogVerification:

@@ -12,7 +12,7 @@ from ops.web.live.overviews import OverviewCache
 from ops.web.rooms.pages.pending_decisions import pending_decision_groups, user_faculty_ids
 from projections.rooms.commands import Amendment
 from projections.rooms.queries.overview import overview_of
-from tests.unit.rooms.decisions.test_dates import MO_WE, TERM, TWO_WEEKS, Campus, october
+from tests.unit.rooms.fall_campus import MO_WE, TERM, TWO_WEEKS, FallCampus, october
 
 
 @pytest.mark.parametrize(
@@ -26,7 +26,7 @@ from tests.unit.rooms.decisions.test_dates import MO_WE, TERM, TWO_WEEKS, Campus
     ],
 )
 def test_each_role_sees_its_own_sections_and_actions(who, actions):
-    campus = Campus(30, 70)
+    campus = FallCampus(30, 70)
     campus.book("Algebra", *MO_WE)
     campus.book("Biology", *MO_WE)
     campus.book("Chemistry", "FR 08:00-10:00")
@@ -54,7 +54,7 @@ def test_each_role_sees_its_own_sections_and_actions(who, actions):
 
 
 def test_refreshes_share_an_overview_within_a_frame_but_an_opened_page_is_current(tmp_path):
-    campus = Campus(30, 30, 30)
+    campus = FallCampus(30, 30, 30)
     campus.book("Algebra", *MO_WE)
     history = campus.history
     cache = OverviewCache(history, single_host_config(tmp_path, cluster_id="campus"))

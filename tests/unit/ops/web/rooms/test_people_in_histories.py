@@ -17,9 +17,10 @@ from projections.rooms.commands import Release
 from projections.rooms.domain.attribution import COMMAND, CONSOLE, PROXY, TOKEN, Attribution
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.history.export import EventExporter
-from tests.unit.ops.web.test_dated_views import Site, set_clock  # noqa: F401
+from tests.unit.ops.web.dated_site import Site
+from tests.unit.ops.web.dated_site import set_clock as set_clock
 from tests.unit.rooms.attributed_campus import AttributedCampus
-from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, OPERATOR, TODAY
+from tests.unit.rooms.spring_campus import FROM_TODAY, OPERATOR, TODAY
 
 OLGA, SIS, ROOT = Attribution("Olga Núñez", PROXY), Attribution("sis", TOKEN), Attribution("<root>", COMMAND)
 

@@ -19,16 +19,17 @@ from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requested_dates import without_meetings
 from projections.rooms.queries.placements import PlacementQuery
-from tests.unit.ops.web.test_dated_views import DETAILS, Site, set_clock  # noqa: F401
-from tests.unit.rooms.decisions import test_dated_bookings
-from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, OPERATOR, TERM, TODAY, Campus, on
+from tests.unit.ops.web.dated_site import DETAILS, Site
+from tests.unit.ops.web.dated_site import set_clock as set_clock
+from tests.unit.rooms import spring_campus
+from tests.unit.rooms.spring_campus import FROM_TODAY, OPERATOR, TERM, TODAY, SpringCampus, on
 
 MONDAY = "2027-03-15"
 
 
 @pytest.fixture
 def campus():
-    campus = Campus()
+    campus = SpringCampus()
     campus.book("algebra", seats=15, details=DETAILS)
     return campus
 
@@ -39,8 +40,8 @@ def site(campus, tmp_path):
 
 
 def site_with_rooms(rooms, monkeypatch, tmp_path):
-    monkeypatch.setattr(test_dated_bookings, "ROOMS", Catalog.in_given_order(rooms))
-    return Site(Campus(), tmp_path)
+    monkeypatch.setattr(spring_campus, "ROOMS", Catalog.in_given_order(rooms))
+    return Site(SpringCampus(), tmp_path)
 
 
 def lines(site, url):
@@ -66,7 +67,7 @@ def offered_times(site, url, room):
 
 
 def test_rooms_opens_with_the_grid_only_if_the_term_has_meeting_times(tmp_path):
-    site = Site(Campus(), tmp_path)
+    site = Site(SpringCampus(), tmp_path)
     site.campus.book("all-week", hours=())
     assert 'id="plan"' in site.get("/aulas")
     site.campus.book("algebra")

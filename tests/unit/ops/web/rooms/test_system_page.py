@@ -17,16 +17,14 @@ from nodes.process.exporter import HttpExporter
 from ops.lab.scratch_directory import find_free_base_port
 from ops.text.translations import get_translations
 from ops.web.rooms.pages.administration.system_status import latency_cells
-from tests.unit.ops.web import test_dated_views
-from tests.unit.rooms.decisions.test_dated_bookings import Campus
+from tests.unit.ops.web import dated_site
+from tests.unit.rooms.spring_campus import SpringCampus
 
 
 @pytest.fixture
 def site(tmp_path, monkeypatch):
-    monkeypatch.setattr(
-        test_dated_views, "single_host_config", partial(single_host_config, base_port=find_free_base_port())
-    )
-    return test_dated_views.Site(Campus(), tmp_path, faculties=5)
+    monkeypatch.setattr(dated_site, "single_host_config", partial(single_host_config, base_port=find_free_base_port()))
+    return dated_site.Site(SpringCampus(), tmp_path, faculties=5)
 
 
 def serve_status(faculty, cluster_id, **fields):

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from projections.rooms.history.store import RequestHistory
-from tests.unit.ops.web.test_dated_views import Site, set_clock  # noqa: F401
-from tests.unit.rooms.decisions.test_dated_bookings import Campus
+from tests.unit.ops.web.dated_site import Site
+from tests.unit.ops.web.dated_site import set_clock as set_clock
+from tests.unit.rooms.spring_campus import SpringCampus
 
 
 def test_page_says_why_the_booking_did_not_get_a_room(tmp_path):
-    campus = Campus()
+    campus = SpringCampus()
     campus.book("choir", seats=50)
     [booking] = RequestHistory.of(campus.batches).bookings_with_id("choir")
     site, path = Site(campus, tmp_path), f"/solicitudes/{booking.number}"
