@@ -4,11 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from tests.web.two_terms import (
-    SETTINGS,  # noqa: F401 - read by the fixture `current_date`
-    open_term,
-    site_with_two_terms,
-)
+from tests.web.two_terms import SETTINGS as SETTINGS
+from tests.web.two_terms import open_term, site_with_two_terms
 
 
 @pytest.fixture

@@ -10,16 +10,8 @@ import pytest
 
 from ops.web.actions.commands import CommandSender
 from tests.process.running_cluster import WITHIN_S, aulario
-from tests.web.two_terms import (
-    SETTINGS,  # noqa: F401 - read by the fixture `current_date`
-    YEAR,
-    book,
-    closure_form,
-    days_in,
-    import_courses,
-    open_term,
-    site_with_two_terms,
-)
+from tests.web.two_terms import SETTINGS as SETTINGS
+from tests.web.two_terms import YEAR, book, closure_form, days_in, import_courses, open_term, site_with_two_terms
 
 WINTER = {"desde": "2026-12-01", "hasta": "2027-02-12"}
 CLOSE = "room", "close", "Ash", "--reason", "new roof"
