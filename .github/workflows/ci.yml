@@ -20,7 +20,8 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { python: "3.11", command: .ci/run }
+          - { python: "3.11", command: .ci/run lint test-modules }
+          - { python: "3.11", command: .ci/run test-system }
           - { python: "3.15", command: make test }
     # .ci/run installs Debian packages as root. The privileges are for the tests of disks and network links.
     container:
