@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from ops.text.reasons import HOURS_CHANGED, IMPORT_UNDONE, MOVED_FOR_LIST, ROW_CHANGED
 from projections.rooms.domain.periods import ALWAYS, Times, union
+from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.term_bookings import RoomSources
@@ -62,7 +63,9 @@ def _after_import(sources: RoomSources, step: BookingStep) -> RoomSources:
         is_outgrown = False
     elif named_room is not None and named_room in old_rooms:
         seats = step.after.term.catalog_at(step.seq).rooms[named_room].seats
-        is_outgrown = 0 < seats < step.after.requirements.seats
+        requirements = step.after.requirements
+        highest = seats_during(requirements, union(_coming_times(step.after, step).values()), step.after.calendar)
+        is_outgrown = 0 < seats < max(requirements.seats, highest)
     imported = given | (sources.imported & rooms) if given else sources.imported
     return RoomSources(imported, sources.by_hand - given, sources.by_closure - given, is_outgrown)
 

@@ -30,6 +30,7 @@ from projections.rooms.planning.matching.row_changes import FACULTY, ROOM, ROOMS
 from projections.rooms.planning.preview_results import ListPreview, PreviewRow, ReplacementStep, RowsByIndex
 from projections.rooms.planning.term_bookings import SupersededAllocation
 from projections.rooms.planning.trial.amendment_batches import RowAmendment, amend_in_batches
+from projections.rooms.planning.trial.dated_enrollments import seat_dated_enrollments
 from projections.rooms.planning.trial.dry_run import NO_CORRECTION, DryRun
 from projections.rooms.planning.trial.kept_rooms import (
     NamedRoomMove,
@@ -85,6 +86,7 @@ class BookingChanges:
         self._settled_denials = comparison.settled_denials
         self._grown: list[Amendment] = []
         self._displaced: list[int] = []
+        self._moved: list[int] = []
         self._refusals: dict[int, Result] = {}
         for index, row in enumerate(self._comparisons):
             if row.amendment is not None:
@@ -121,6 +123,9 @@ class BookingChanges:
             self._return_to_former_rooms(index)
             if index in self._moves:
                 self._steps += move_while_open(self._dry_run, self._term, self._moves[index])
+        if follows_steps:  # other senders would apply these amendments to all dates
+            for index in dict.fromkeys((*self._displaced, *self._moved)):
+                self._steps += seat_dated_enrollments(self._dry_run, self._term.name, self._rows[index].wish.key)
         self._record_cancelled_dates()
         self._mark_unfinished_rows()
         self._refuse_failed_handovers()
@@ -227,6 +232,7 @@ class BookingChanges:
         for indexes in self._by_sender(index for index in self._moves if index not in self._amendments):
             changes = change_rooms(self._dry_run, self._term, {index: self._moves[index] for index in indexes})
             self._steps += changes.corrections
+            self._moved += changes.moved
             for index in changes.moved:
                 row = self._rows[index]
                 move = self._moves.pop(index)
