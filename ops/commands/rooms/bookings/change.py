@@ -47,9 +47,9 @@ def change(change_id: str, cluster: ClusterOptions, output: str, **options: Any)
     \b
     Examples:
       aulario change 7f3b9c04 --seats 62
-      aulario change 7f3b9c04 --on 2026-10-14 --when "Oct 16 10-12"
-      aulario change 7f3b9c04 --on 2026-10-21 --restore
-      aulario change 7f3b9c04 --on 2026-10-28 --account eva@example.edu
+      aulario change 7f3b9c04 --on 2037-10-14 --when "Oct 16 10-12"
+      aulario change 7f3b9c04 --on 2037-10-21 --restore
+      aulario change 7f3b9c04 --on 2037-10-28 --account eva@example.edu
     """
     # This is slow to import, and `aulario request` loads this module.
     from ops.commands.rooms.bookings.amend_request import amend_request

@@ -83,7 +83,7 @@ def release(
     Examples:
       aulario release 362546fd --faculty 1 --reason "the roof leaks" --dir cluster
       aulario release 362546fd --faculty 1 --reason "course canceled" --as faculty:1
-      aulario release 362546fd --faculty 1 --on 2026-10-14 --reason "conference"
+      aulario release 362546fd --faculty 1 --on 2037-10-14 --reason "conference"
       aulario release 362546fd --faculty 1 --room B-201 --reason "group canceled"
     """
     config = current_configuration(cluster, local_log(cluster))

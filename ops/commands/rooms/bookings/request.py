@@ -117,13 +117,13 @@ def request(cluster: ClusterOptions, faculty_id: int | None, term: str | None, o
     Examples:
       aulario request --dir cluster --faculty 1 "Ingeniería de Sistemas" 7 2
       aulario request --faculty 2 Biología --random -o json
-      aulario request --faculty 2 Biología 9 3 --term 2026-1 --partial
+      aulario request --faculty 2 Biología 9 3 --term 2038-1 --partial
       aulario request --faculty 3 Medicina 1 0 --seats 120 --need accesible --prefer "Bloque A"
       aulario request --faculty 1 "Cálculo I" 1 0 --seats 45 --when "LMi 8-10" --group 02
       aulario request --faculty 1 Taller 1 0 --seats 20 --when "Vi 14-18" --weeks 1-7,9
       aulario request --faculty 1 "Guest lecture" 1 0 --seats 80 --when "Oct 14 10-12"
       aulario request --faculty 1 "Final exam" --spread --seats 450 --when "Dec 9 9-12"
-      aulario request --faculty 1 Choir 1 0 --when "Tu 18-20" --from 2026-10-06 --until 2026-11-24
+      aulario request --faculty 1 Choir 1 0 --when "Tu 18-20" --from 2037-10-06 --until 2037-11-24
       aulario request --faculty 1 Workshop 1 0 --when "Oct 12-14 9-17" --detail title=Welding
     """
     program, counts, transaction_id = (

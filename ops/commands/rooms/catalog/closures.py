@@ -70,8 +70,8 @@ def close(
     \b
     Examples:
       aulario room close B-201 B-202 --move --reason "flood"
-      aulario room close B-201 --from 2026-10-12 --until 2026-10-23 --move --reason "painting"
-      aulario room close B-201 --until 2027-02-12 --move --across-terms --reason "new roof"
+      aulario room close B-201 --from 2037-10-12 --until 2037-10-23 --move --reason "painting"
+      aulario room close B-201 --from 2037-12-01 --until 2038-02-12 --move --across-terms --reason "new roof"
     """
     if allow_unplaced and not moves_occupants:
         raise click.UsageError("--allow-unplaced requires --move")
@@ -143,7 +143,7 @@ def reopen(
     \b
     Examples:
       aulario room reopen B-201 --reason "dry"
-      aulario room reopen B-201 --from 2026-10-19 --until 2026-10-23 --return --reason finished
+      aulario room reopen B-201 --from 2037-10-19 --until 2037-10-23 --return --reason finished
     """
     if across_terms:
         _refuse_retry_options(options)

@@ -74,7 +74,7 @@ def move(
       aulario room move B-201 A-101 --reason "wheelchair"
       aulario room move B-201 --reason "the projector is broken"
       aulario room move B-201 A-101 --when "Tu 10-12" --reason "wheelchair"
-      aulario room move B-201 --on 2026-10-13 --during "Tu 10-12" --reason "guest lecture"
+      aulario room move B-201 --on 2037-10-13 --during "Tu 10-12" --reason "guest lecture"
     """
     if allow_unplaced and to is not None:
         raise click.UsageError("--allow-unplaced cannot be combined with OTHER")

@@ -102,7 +102,7 @@ def list_rooms(
       aulario room list --free --seats 45 --need projector
       aulario room list --free --when "Tu 10-12"
       aulario room list --taken --at "2026-08-03 14:30"
-      aulario room list --term 2026-1 --taken -o xlsx > taken.xlsx
+      aulario room list --term 2038-1 --taken -o xlsx > taken.xlsx
     """
     if free and taken:
         raise click.UsageError("give either --free or --taken")

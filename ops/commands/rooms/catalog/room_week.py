@@ -108,11 +108,11 @@ def week(
     \b
     Examples:
       aulario room week A-101
-      aulario room week A-101 --on 2026-10-14
+      aulario room week A-101 --on 2037-10-14
       aulario room week A-101 /backups/aulario --at 2026-08-03
       aulario room week --building "Bloque A" -o xlsx > week.xlsx
       aulario room week A-101 -o ics > A-101.ics
-      aulario room week --program "Cálculo I" -o ics --from 2026-08-03 --to 2026-11-28 > calculo.ics
+      aulario room week --program "Cálculo I" -o ics --from 2037-08-31 --to 2037-12-18 > calculo.ics
     """
     if output != ICS and (first or last):
         raise click.UsageError("--from and --to require -o ics")

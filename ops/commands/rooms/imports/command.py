@@ -98,7 +98,7 @@ def import_file(
 
     \b
     Examples:
-      aulario import requests.xlsx --term 2027-1
+      aulario import requests.xlsx --term 2038-1
       aulario import courses.csv --faculty 1 --yes
       aulario import courses.csv --faculty 1 --dry-run -o json
       aulario import courses.csv --column "Size=seats" --value "Type:Workshop=lab"

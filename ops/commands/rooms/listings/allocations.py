@@ -78,7 +78,7 @@ def allocations(
 
     \b
     Examples:
-      aulario allocations --dir cluster --term 2025-2
+      aulario allocations --dir cluster --term 2037-2
       aulario allocations --faculty 3 -o csv
       aulario allocations --program "Ingeniería de Sistemas" --at 2026-08-03
       aulario allocations cluster/server-a --room B01-L01 --all

@@ -55,7 +55,7 @@ def program() -> None:
 
     \b
     Examples:
-      aulario program list --term 2026-1
+      aulario program list --term 2038-1
     """
 
 
@@ -85,7 +85,7 @@ def list_programs(cluster: ClusterOptions, term: str | None, by: str, output: st
     Examples:
       aulario program list --dir cluster
       aulario program list --by faculty
-      aulario program list --term 2026-1 -o xlsx > programs.xlsx
+      aulario program list --term 2038-1 -o xlsx > programs.xlsx
     """
     is_for_terminal = output == TABLE and terminal_width() is not None
     history = listed_history(cluster)

@@ -82,7 +82,7 @@ def today(
     \b
     Examples:
       aulario today
-      aulario today --free --on 2026-10-14
+      aulario today --free --on 2037-10-14
       aulario today --at "2026-10-14 09:00" --all
       aulario today --faculty 1 -o csv > to-decide.csv
     """

@@ -56,8 +56,8 @@ def close(name: str, yes: bool, principal: Principal, cluster: ClusterOptions, o
 
     \b
     Examples:
-      aulario term close 2025-2 --dir cluster
-      aulario term close 2025-2 --as operator:ana --yes -o json
+      aulario term close 2037-2 --dir cluster
+      aulario term close 2037-2 --as operator:ana --yes -o json
     """
     request = plan_closing(Actor.with_key(principal), name).command
     cluster_flags = cluster.cluster_flag

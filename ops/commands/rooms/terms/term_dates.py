@@ -107,10 +107,10 @@ def term_dates(
 
     \b
     Examples:
-      aulario term dates 2026-2 2026-08-31 2026-12-18 --pause "2026-09-07 Labor Day"
-      aulario term dates 2026-2 --pause "2026-11-23..2026-11-27 Thanksgiving recess"
-      aulario term dates 2026-2 --drop-pause 2026-09-07 --dir cluster
-      aulario term dates 2026-2
+      aulario term dates 2037-2 2037-08-31 2037-12-18 --pause "2037-09-07 Labor Day"
+      aulario term dates 2037-2 --pause "2037-11-23..2037-11-27 Thanksgiving recess"
+      aulario term dates 2037-2 --drop-pause 2037-09-07 --dir cluster
+      aulario term dates 2037-2
     """
     if first is not None and last is None:
         raise click.UsageError("give both FIRST and LAST, or neither")

@@ -128,9 +128,9 @@ def open_term(
 
     \b
     Examples:
-      aulario term open 2026-2 --rooms rooms.xlsx --dir cluster
-      aulario term open 2026-2 --rooms rooms.csv --kind "Workshop=lab" --yes -o json
-      aulario term open 2026-2 --rooms rooms.csv --renamed "Oak=Oak Hall" --all-terms
+      aulario term open 2037-2 --rooms rooms.xlsx --dir cluster
+      aulario term open 2037-2 --rooms rooms.csv --kind "Workshop=lab" --yes -o json
+      aulario term open 2037-2 --rooms rooms.csv --renamed "Oak=Oak Hall" --all-terms
     """
     config = current_configuration(cluster, local_log(cluster))
     faculties = config.faculty_names()

@@ -106,10 +106,10 @@ def term_rules(name: str, principal: Principal, cluster: ClusterOptions, output:
 
     \b
     Examples:
-      aulario term rules 2026-2 --open-to operators --dir cluster
-      aulario term rules 2026-2 --open-to everyone --hours "Mo-Fr 7-21, Sa 8-13" --lock-past
-      aulario term rules 2026-2 --request-rooms "Library, Main" --without-approval Library
-      aulario term rules 2026-2
+      aulario term rules 2037-2 --open-to operators --dir cluster
+      aulario term rules 2037-2 --open-to everyone --hours "Mo-Fr 7-21, Sa 8-13" --lock-past
+      aulario term rules 2037-2 --request-rooms "Library, Main" --without-approval Library
+      aulario term rules 2037-2
     """
     changes = {rule: value for rule, value in values.items() if value is not None}
     if not changes:

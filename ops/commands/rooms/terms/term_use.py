@@ -31,7 +31,7 @@ def use(name: str, principal: Principal, cluster: ClusterOptions) -> None:
 
     \b
     Example:
-      aulario term use 2026-2 --dir cluster
+      aulario term use 2037-2 --dir cluster
     """
     require_valid_name("TERM", name)
     config = cluster.load_configuration()
