@@ -1,1 +1,1 @@
-"""Back up and restore a cluster, including the files of its web interface, and replace a lost machine."""
+"""Back up and restore a cluster, including its people and the grants of its web interface."""

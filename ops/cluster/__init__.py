@@ -1,1 +1,1 @@
-"""Manage a cluster on this host: its directory, keys, processes and status."""
+"""Run and inspect a cluster: its processes, systemd units, bundles, grants, status and Prometheus."""

@@ -1,1 +1,1 @@
-"""`aulario up`, which starts every application and reports their events on the console."""
+"""`aulario up`, which starts every application and reports their events on the console, and `aulario upgrade`."""

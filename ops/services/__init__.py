@@ -1,1 +1,1 @@
-"""Operations on rooms that commands and pages share."""
+"""The use cases of the rooms application, which commands, pages, the HTTP API and the Python interface share."""

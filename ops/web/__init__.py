@@ -1,1 +1,4 @@
-"""The web interface. Each application (rooms, chat) has a subpackage with its pages."""
+"""The web interface, with sign-in, the HTTP API and mail.
+
+Each application (rooms, chat) has a subpackage with its pages.
+"""

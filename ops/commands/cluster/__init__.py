@@ -1,1 +1,1 @@
-"""Commands to configure, run and inspect a cluster."""
+"""Commands to configure, run and inspect a cluster, to manage its keys, and to carry out erasures."""

@@ -1,1 +1,1 @@
-"""Commands to request, release, list and correct rooms, and to manage terms."""
+"""Commands to request, release, list and correct rooms, to import lists, and to manage terms and people."""

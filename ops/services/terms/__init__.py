@@ -1,1 +1,1 @@
-"""Use cases that open, date, regulate and close terms."""
+"""Use cases that open and close terms and years, set their dates, rules and time zone, and rename their rooms."""

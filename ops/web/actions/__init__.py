@@ -1,1 +1,1 @@
-"""Commands and imports that users start from a page."""
+"""Commands and imports that users start from a page or through the HTTP API."""

@@ -1,1 +1,5 @@
-"""Mail to requesters and faculties: the wording of `messages`, the SMTP `relay`, and the background `sender`."""
+"""Mail to requesters, instructors and faculties.
+
+The background `sender` turns new events into `messages`, and passes them to the SMTP `relay`. Those that the relay
+refuses temporarily wait in the `retry_queue`.
+"""

@@ -1,1 +1,1 @@
-"""Commands that request, change, explain and release one booking."""
+"""Commands that request, approve, reject, change, explain, dismiss and release bookings."""

@@ -1,1 +1,4 @@
-"""The routes that any valid token may call."""
+"""The routes that change nothing.
+
+A visitor's token may call only `/day`, `/rooms` and `/meetings`, and a requester's only `/requests`.
+"""
