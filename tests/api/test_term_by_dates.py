@@ -42,6 +42,13 @@ def term_of(site, name):
         return [term for term in terms_of(site) if name in [booking.id for booking in client.bookings(term=term)]]
 
 
+def test_year_opens_beside_a_current_term_that_is_far_ahead(tmp_path):
+    with fall_and_spring(tmp_path, fall_dates=("2037-08-31", "2037-12-18")) as site:
+        assert request(site, "--when", "2038-01-06 10-12", "--open-year").returncode == 0
+        assert "Year 2037-08-31" in terms_of(site)
+        assert "more than 5 years ahead" in request(site, "--when", "2047-01-07 10-12", "--open-year").stderr
+
+
 def test_every_front_end_books_and_holds_in_the_term_that_contains_the_dates(site):
     assert request(site, "--when", "Jan 5 10-12", "--open-year").returncode == 0
     token = Api(site.cluster).token(*OPERATOR)

@@ -56,9 +56,11 @@ def years_for(history: RequestHistory, config: ClusterConfig, first: date, last:
     Returns none while the current term has no dates: such a term overlaps nothing, so a year would ignore its
     bookings. Also returns none if a missing year has ended, or no term is published. Raises InvalidInput.
     """
-    if find_term_calendar(history, config.current_term, configured_calendars(config)) is None:
+    current_calendar = find_term_calendar(history, config.current_term, configured_calendars(config))
+    if current_calendar is None:
         return []
-    if last > today + YEARS_AHEAD_MAX * YEAR_LENGTH:
+    # The current term of a trial cluster may lie far ahead, as in the manual's examples.
+    if last > max(today, current_calendar.first) + YEARS_AHEAD_MAX * YEAR_LENGTH:
         raise InvalidInput("last", "years.too_far", {"day": last, "most": YEARS_AHEAD_MAX}, REFUSED)
     calendars = list(open_years(history).values())
     source = _find_source_term(history, config.current_term, today)
