@@ -203,7 +203,7 @@ def test_state_is_rebuilt_when_extend_raises():
 @pytest.mark.parametrize(
     ("type_", "code", "cause"),
     [
-        ("Poison", "EVENT_NOT_APPLICABLE", "KeyError: 3 (test_application_failures.py:"),
+        ("Poison", "EVENT_NOT_APPLICABLE", "KeyError: 3 (faulty_application.py:"),
         ("Unknown", "UNKNOWN_EVENT", "does not know"),
     ],
 )
