@@ -5,10 +5,10 @@ while a file is imported in the browser. With `--against`, another checkout take
 
 Print the medians of the rounds. Each round starts a cluster on a new copy of the log.
 
-Results with Aulario 0.7.0 on two shared cores of a 2.4 GHz AMD EPYC:
+Results with Aulario 0.10.0 on two shared cores of a 2.6 GHz AMD EPYC:
 
 With 30 000 sections, the slowest everyday page takes 0.2 s during an export. While 3 000 sections are imported and 300
-pages are open, a page shows a change after about 1 s.
+pages are open, a page shows a change after about 2 s.
 """
 
 from __future__ import annotations

@@ -2,9 +2,9 @@
 
 Print the median and maximum of each page over five weekdays. The first request after a start is included.
 
-Results with Aulario 0.7.0 on two shared cores of a 2.4 GHz AMD EPYC:
+Results with Aulario 0.10.0 on two shared cores of a 2.6 GHz AMD EPYC:
 
-With 2 000 rooms and 30 000 sections, a search in the day grid takes 0.3 s.
+With 2 000 rooms and 30 000 sections, a search in the day grid takes 0.1 to 0.2 s.
 """
 
 from __future__ import annotations

@@ -2,9 +2,9 @@
 
 Erase 1 and 100 instructors from one server's log. Processor time and memory include every process.
 
-Results with Aulario 0.7.0 on two shared cores of a 2.4 GHz AMD EPYC:
+Results with Aulario 0.10.0 on two shared cores of a 2.6 GHz AMD EPYC:
 
-Erasing one person takes 2.3 times as long as a replay, and 1.1 times as much memory. Erasing 100 people takes 15 %
+Erasing one person takes 2.2 times as long as a replay, and 1.1 times as much memory. Erasing 100 people takes 10 %
 longer than erasing one.
 """
 

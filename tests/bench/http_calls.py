@@ -3,9 +3,9 @@
 Each round starts a new cluster with the default timing, and sends all calls over one connection. After each write, a
 read that is not timed must already reflect it.
 
-Results with Aulario 0.7.0 on two shared cores of a 2.4 GHz AMD EPYC:
+Results with Aulario 0.10.0 on two shared cores of a 2.6 GHz AMD EPYC:
 
-An import of one row takes 0.07 s. It rebuilds the state from the newest snapshot, so it takes longer in a full term.
+An import of one row takes 0.10 s. It rebuilds the state from the newest snapshot, so it takes longer in a full term.
 """
 
 from __future__ import annotations

@@ -3,10 +3,10 @@
 The bookings go straight to the primary, so the web interface learns of them only from the log. The delay runs from
 the time that the primary gave an event to the time that the listener yields it.
 
-Results with Aulario 0.7.0 on two shared cores of a 2.4 GHz AMD EPYC:
+Results with Aulario 0.10.0 on two shared cores of a 2.6 GHz AMD EPYC:
 
-An event arrives after 18 ms if the client connects by URL, or 19 ms if it reads the cluster's directory. An idle
-listener costs under 2 % of a core.
+An event arrives after 23 ms if the client connects by URL, or 19 ms if it reads the cluster's directory. An idle
+listener and the web interface together use 2 to 3 % of a core.
 """
 
 from __future__ import annotations

@@ -4,10 +4,10 @@ Optionally compare it with an MQTT broker that neither stores nor encrypts messa
 
 python -m tests.bench.messages --screens 50 --beside mosquitto
 
-Results with Aulario 0.7.0 on two shared cores of a 2.4 GHz AMD EPYC:
+Results with Aulario 0.10.0 on two shared cores of a 2.6 GHz AMD EPYC:
 
-With 50 open screens in a group, one sender's messages reach the last screen in 6 ms, at 9 800 deliveries a second.
-With 12 senders, the figures are 27 ms and 21 700.
+With 50 open screens in a group, one sender's messages reach the last screen in 5 ms, at 10 100 deliveries a second.
+With 12 senders, the figures are 32 ms and 19 300.
 """
 
 from __future__ import annotations

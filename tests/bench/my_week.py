@@ -2,9 +2,9 @@
 
 Print the mean over 40 lecturers, including the time of forked workers. No feed is cached.
 
-Results with Aulario 0.7.0 on two shared cores of a 2.4 GHz AMD EPYC:
+Results with Aulario 0.10.0 on two shared cores of a 2.6 GHz AMD EPYC:
 
-With 30 000 sections and 3 000 lecturers, the page and the feed each take about 10 ms. A denied class makes the page
+With 30 000 sections and 3 000 lecturers, the page and the feed each take about 7 ms. A denied class makes the page
 slower.
 """
 

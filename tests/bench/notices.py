@@ -2,9 +2,9 @@
 
 One section in 20 has no room. Changed sections get new hours, and one in 10 of them needs a new request.
 
-Results with Aulario 0.7.0 on two shared cores of a 2.4 GHz AMD EPYC:
+Results with Aulario 0.10.0 on two shared cores of a 2.6 GHz AMD EPYC:
 
-Finding whom to mail about an import that moves a tenth of 30 000 sections takes 1.4 s, in a worker process.
+Finding whom to mail about an import that moves a tenth of 30 000 sections takes 1.1 s, in a worker process.
 """
 
 from __future__ import annotations

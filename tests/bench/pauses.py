@@ -6,14 +6,14 @@ Print the milliseconds of each command in its fastest round.
 
 The primary answers no other request during a pause.
 
-Results with Aulario 0.7.0 on two shared cores of a 2.4 GHz AMD EPYC:
+Results with Aulario 0.10.0 on two shared cores of a 2.6 GHz AMD EPYC:
 
 \b
 with 30 000 sections                  20 meeting times  500 meeting times
-request, release or move one booking  1 to 4 ms         2 to 5 ms
-refuse a move, naming the occupant    11 ms             11 ms
-change the term's dates               15 ms             34 to 39 ms
-replace the term's rooms              29 to 36 ms       29 to 37 ms
+request, release or move one booking  1 to 4 ms         1 to 4 ms
+refuse a move, naming the occupant    6 to 11 ms        9 ms
+change the term's dates               8 to 18 ms        23 to 29 ms
+replace the term's rooms              19 to 31 ms       19 to 24 ms
 
 docs/internals/performance.md has the pause for closing a building.
 """

@@ -8,7 +8,7 @@ Plan five scenarios of each list in DIRECTORY in both modes, then the longest li
 The planner has no time limit. Each list is planned with all, 90 % and 80 % of its rooms. The first two scenarios are
 repeated with enrollments 10 % higher ("+10 %"). A section that fits in no room is not counted.
 
-Results with Aulario 0.7.0 on two shared cores of a 2.4 GHz AMD EPYC:
+Results with Aulario 0.10.0 on two shared cores of a 2.6 GHz AMD EPYC:
 
 The last three columns count the sections left without a room. The figures are for the timetables of five universities,
 which are not part of this repository. The table omits the 11 scenarios in which row order serves every section, and
@@ -31,8 +31,8 @@ The planner proves each result optimal, except the two that show its bound in pa
 a course in one building to filling seats. With all of ISCTE's rooms, the number of courses in several buildings falls
 from 234 to 8, while empty seat-hours rise from 47 000 to 75 000.
 
-Planning ISCTE with all its 99 rooms takes 0.3 s of processor time and 44 MB, and its slowest scenario 1.7 s. A list
-ten times that size takes 8.3 s and 55 MB.
+Planning ISCTE with all its 99 rooms takes 0.3 s of processor time and 45 MB, and its slowest scenario 1.7 s. A list
+ten times that size takes 7.7 s and 55 MB.
 """
 
 from __future__ import annotations

@@ -3,9 +3,9 @@
 An event fails when the application's `evolve` method raises. The benchmark runs the rooms application in one process
 with the log in memory, and prints CPU time. A real server also reads the snapshot from disk and verifies it.
 
-Results with Aulario 0.7.0 on two shared cores of a 2.4 GHz AMD EPYC:
+Results with Aulario 0.10.0 on two shared cores of a 2.6 GHz AMD EPYC:
 
-With 100 000 transactions in open terms, a rebuild takes 0.6 s.
+With 100 000 transactions in open terms, a rebuild takes 0.7 s.
 """
 
 from __future__ import annotations

@@ -7,7 +7,7 @@ or until both PostgreSQL servers have written a checkpoint.
 The benchmark fails if a room is booked twice, a section misses a smaller free room, or the systems' percentages of
 granted requests differ by more than one point.
 
-Results with Aulario 0.7.0 on two shared cores of a 2.4 GHz AMD EPYC:
+Results with Aulario 0.10.0 on two shared cores of a 2.6 GHz AMD EPYC:
 
 On the direct path, about half of the processor time goes to the primary. The rest is divided about equally among the
 client, the backup, and the processes for snapshots and digests. On the path through faculties, the faculties take a
