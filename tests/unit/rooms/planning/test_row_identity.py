@@ -283,7 +283,7 @@ def test_sections_that_fit_keep_their_rooms_and_the_others_are_listed(registrar)
     assert [list(row.rooms) for row in registrar.report.rows] == [[], ["large"], ["plain"], ["computers"]]
     assert [(row.name, row.room_problem) for row in registrar.report.rows_losing_named_rooms] == [
         ("Art A", "plain: 41 students, 40 seats"),
-        ("Bio A", "large is taken at these times"),
+        ("Bio A", "large is taken or closed at these times"),
     ]
 
 
