@@ -10,11 +10,11 @@ p50_ms and p99_ms are without digests. The ratios compare one digest a minute wi
 compare only the seconds in which digests were enabled. The second table has the longest fork pause, and the child's
 processor time and private memory for the largest state.
 
-Results with Aulario 0.7.0 on two shared cores of a 2.4 GHz AMD EPYC:
+Results with Aulario 0.10.0 on two shared cores of a 2.6 GHz AMD EPYC:
 
-In a second in which a server computes a digest, the 99th percentile of latency is about 60 % higher, with 50 requests
-in flight. That happens once a minute, so the overall 99th percentile rises by less than 1 %. With 180 000 events, the
-server pauses for 10 ms to fork, and the child needs 0.13 s of processor time.
+In a second in which a server computes a digest, the 99th percentile of latency is about 45 % higher, with 50 requests
+in flight. That happens once a minute, so the overall 99th percentile rises by less than 1 %. With 230 000 events, the
+server pauses for 8 ms to fork, and the child needs 0.15 s of processor time.
 
 \b
 Examples:

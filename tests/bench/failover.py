@@ -1,9 +1,9 @@
 """Measure how long failovers take, and count needless ones. All clusters have the default timing.
 
-Results with Aulario 0.7.0 on two shared cores of a 2.4 GHz AMD EPYC:
+Results with Aulario 0.10.0 on two shared cores of a 2.6 GHz AMD EPYC:
 
 In `tile --kills 10`, the dashboard's "Last failover took" differs from a program's wait by a median of 3 ms, and from
-an API client's by 1 ms.
+an API client's by 9 ms.
 """
 
 from __future__ import annotations
