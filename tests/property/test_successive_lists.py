@@ -230,9 +230,13 @@ class Story:
             registrar.send(text, HEADER, **options)
             assert registrar.seq == seq, "an unchanged list has written an event"
 
-    def check_one_booking_each(self, bookings):
+    def running_crns(self, bookings):
+        """Return the CRN of each imported booking that has coming meetings."""
         origins = (Origin.from_stored(section.fit.origin) for section in bookings.values() if self.meetings(section))
-        crns = [origin.row_id for origin in origins if origin]
+        return [origin.row_id for origin in origins if origin]
+
+    def check_one_booking_each(self, bookings):
+        crns = self.running_crns(bookings)
         assert len(crns) == len(set(crns)), "a row has two bookings"
 
     def check_exceptions(self, result, previewed, before, after):
@@ -261,16 +265,19 @@ class Story:
         self.done["replace"] += bool(previewed.replaced_allocations)
         self.done["carry exception"] += bool(previewed.exceptions)
 
-    def is_in_exam_list(self, row):
-        """Return whether a row is for one week, and no row of the list is for more than three."""
-        has_classes = any(other.weeks[1] - other.weeks[0] >= 3 for other in self.rows.values())
-        return row.weeks[0] == row.weeks[1] and not has_classes
+    def is_in_exam_list(self, row, before):
+        """Return whether a row is for one week, in a list with no long row and under half of the running classes."""
+        has_long_row = any(other.weeks[1] - other.weeks[0] >= 3 for other in self.rows.values())
+        running = self.running_crns(before)
+        classes = {name for name in SECTIONS if crn_of(name) in running and not name.startswith("Bio")}
+        continues_classes = bool(classes) and 2 * len(classes & self.rows.keys()) >= len(classes)
+        return row.weeks[0] == row.weeks[1] and not (has_long_row or continues_classes)
 
     def check_row(self, name, row, result, before, after, *, is_unchanged):
         transaction_id = result.transaction_id
         if is_unchanged and transaction_id in before:
             expected = before[transaction_id]
-            if self.is_in_exam_list(row) and BESIDE_CLASSES in expected.fit.origin:  # that list takes the exam over
+            if self.is_in_exam_list(row, before) and BESIDE_CLASSES in expected.fit.origin:  # it takes the exam over
                 origin = tuple(pair for pair in expected.fit.origin if pair != BESIDE_CLASSES)
                 revisions = [*expected.revisions, ANY]
                 expected = expected._replace(fit=expected.fit._replace(origin=origin), revisions=revisions)
