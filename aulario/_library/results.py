@@ -101,7 +101,10 @@ class ChangedValue:
 
 @dataclass(frozen=True, kw_only=True)
 class SectionResult:
-    """The result of one row of an import. `id` is the row's own key, and `transaction_id` the id of its booking."""
+    """The result of one row of an import. `id` is the row's own key, and `transaction_id` the id of its booking.
+
+    `unplaced` lists the coming meetings of an accepted row that have no room, such as `2026-10-13 10:00-12:00`.
+    """
 
     id: int | str | None
     status: str
@@ -114,6 +117,7 @@ class SectionResult:
     changes: tuple[ChangedValue, ...]
     name: str = ""
     line: int | None = None
+    unplaced: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, kw_only=True)

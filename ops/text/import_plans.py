@@ -36,8 +36,13 @@ def outcome_in_words(preview: ListPreview, translate: Translations) -> str:
     total = len(preview.rows)
     refused_count = sum(row.is_refused and row.has_room for row in preview.rows)
     sentences = []
-    if preview.assigned_count < total:
-        sentences.append(translate("plan.assigned", count=preview.assigned_count, total=total))
+    around_dates_count = sum(bool(row.taken_dates) for row in preview.rows)
+    assigned_count = preview.assigned_count - around_dates_count
+    # "No section gets a room" would be false if some get one for most of their dates.
+    if assigned_count < total and (assigned_count or not around_dates_count):
+        sentences.append(translate("plan.assigned", count=assigned_count, total=total))
+    if around_dates_count:
+        sentences.append(translate("imports.headings.taken_dates", count=around_dates_count) + ".")
     if cancelled_count := sum(row.is_released for row in preview.rows):
         sentences.append(translate("plan.stay_cancelled", count=cancelled_count))
     if refused_count:
@@ -103,7 +108,7 @@ def plan_quality_in_words(preview: ListPreview, translate: Translations) -> Iter
         return  # it only tried earlier denials again
     if sum(preview.rows[index].has_room for index in preview.sections) != plan.assigned_count:
         return  # the servers would refuse planned requests, for example in a closed term, so the figures do not apply
-    if plan.unassigned:
+    if plan.unassigned and plan.has_bound:
         yield from _optimality_in_words(preview, plan, translate)
     if plan.assigned_count > plan.assigned_in_order and not preview.first:
         yield translate("plan.gain", count=plan.assigned_count - plan.assigned_in_order)

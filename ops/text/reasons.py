@@ -6,6 +6,7 @@ from typing import Final
 
 from ops.text.translations import Translations
 from projections.rooms.directory.grants import FEED_REPLACED
+from projections.rooms.domain.taken_dates import AROUND_TAKEN_DATES
 from projections.rooms.events import SAMPLES_REPLACED
 
 ROW_CHANGED: Final = "its row in the list was changed"
@@ -26,6 +27,7 @@ _OWN_REASONS: Final = {
     ROW_MISSING: "story.row_missing",
     MOVED_FOR_LIST: "story.moved_for_list",
     IMPORT_UNDONE: "story.import_undone",
+    AROUND_TAKEN_DATES: "story.around_taken_dates",
 }
 """The translation key of each reason."""
 

@@ -16,6 +16,7 @@ from projections.rooms.domain.meeting_times import Hours, Span, Weeks
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import ANY, Assignments, DatedSpan, NamedTexts, Requirements
 from projections.rooms.domain.requirements import NO_SUCH_ROOM as NO_SUCH_ROOM
+from projections.rooms.domain.taken_dates import Substitute
 from projections.rooms.domain.tuple_compatibility import added_fields
 
 ACCEPTED: Final = "ACCEPTED"
@@ -90,7 +91,13 @@ class DetailedReason(str):
 @added_fields(
     "planned",
     "accept",
-    later=[("planned_only",), ("attribution", "default_term", "by_name"), ("over_capacity",), ("also_planned",)],
+    later=[
+        ("planned_only",),
+        ("attribution", "default_term", "by_name"),
+        ("over_capacity",),
+        ("also_planned",),
+        ("elsewhere",),
+    ],
 )
 class Reserve(NamedTuple):
     """Ask the server to propose rooms and hold them until the faculty answers.
@@ -106,6 +113,7 @@ class Reserve(NamedTuple):
     - `by_name`: the primary finds the id of `program`, and ignores `program_id`
     - `over_capacity`: with `planned_only`, take that room even if it has too few seats. Only operators may send it
     - `also_planned`: the ids of the rooms after `planned` in a request for several, classrooms before labs
+    - `elsewhere`: the meetings for which `planned` is taken, each with its substitute. It applies only with `accept`
     """
 
     transaction_id: str
@@ -128,6 +136,7 @@ class Reserve(NamedTuple):
     by_name: bool = False
     over_capacity: bool = False
     also_planned: tuple[str, ...] = ()
+    elsewhere: tuple[Substitute, ...] = ()
 
     def is_same_request(self, other: "Reserve | None") -> bool:
         """Return whether `other` is the same request, ignoring the options and what `Requirements.identity` omits."""

@@ -1,4 +1,4 @@
-"""The field types of term dates (FEC), and of limited corrections, amendments and dismissals (COR)."""
+"""The field types of term dates (FEC), of limited corrections, amendments and dismissals (COR), and of substitutes."""
 
 from __future__ import annotations
 
@@ -27,6 +27,7 @@ from nodes.rooms.wire.requirement_fields import (
     CANCELLED_DAYS,
     CHANGED_DETAILS,
     DATE,
+    DATED_SPAN,
     DATED_SPANS,
     EARLIER_SEATS,
     ORIGIN,
@@ -36,8 +37,9 @@ from nodes.rooms.wire.requirement_fields import (
 from nodes.transport.encoding import DEPTH_MAX
 from projections.rooms.commands import Amendment, PlacementChange, RoomPeriod
 from projections.rooms.domain.catalog import SEATS_MAX
-from projections.rooms.domain.limits import PLACEMENT_CHANGES_MAX
+from projections.rooms.domain.limits import DATES_MAX, PLACEMENT_CHANGES_MAX
 from projections.rooms.domain.periods import PERIODS_MAX, Period
+from projections.rooms.domain.taken_dates import Substitute
 from projections.rooms.domain.term_calendar import BREAKS_MAX
 
 ALL: Final = "todas"
@@ -117,7 +119,15 @@ class _Dismissal(NamedTuple):
 
 
 _DISMISSAL: Final = declare_message(_Dismissal, None, *_OWNER)
+_SUBSTITUTE: Final = declare_message(
+    Substitute, None, Field("fecha", "meeting", DATED_SPAN), Field("aula", "room", TEXT, "")
+)
 
+SUBSTITUTES: Final = FieldType(
+    list_reader(lambda value: _read_map(_SUBSTITUTE, value), "meeting", 0, DATES_MAX),
+    lambda substitutes: [write(_SUBSTITUTE, Substitute(*substitute)) for substitute in substitutes],
+    words=f"up to {DATES_MAX} maps",
+)
 PERIODS: Final = FieldType(
     list_reader(lambda value: _read_map(_PERIOD, value), "period", 1, PERIODS_MAX),
     lambda periods: [write(_PERIOD, period) for period in periods],

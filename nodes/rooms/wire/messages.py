@@ -32,6 +32,7 @@ from projections.rooms.domain.limits import TEXT_CHARS_MAX
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.taken_dates import Substitute
 from projections.rooms.domain.tuple_compatibility import added_fields
 
 UNKNOWN: Final = "UNKNOWN"
@@ -57,7 +58,9 @@ FORBIDDEN: Final = "FORBIDDEN"
 """The code of INVALID for a request that the client's key is not authorized to make."""
 
 
-@added_fields("planned", later=[("planned_only",), ("attribution",), ("over_capacity",), ("also_planned",)])
+@added_fields(
+    "planned", later=[("planned_only",), ("attribution",), ("over_capacity",), ("also_planned",), ("elsewhere",)]
+)
 class ProgramRequest(NamedTuple):
     """A program's request to its faculty.
 
@@ -80,6 +83,7 @@ class ProgramRequest(NamedTuple):
     attribution: Attribution | None = None
     over_capacity: bool = False
     also_planned: tuple[str, ...] = ()
+    elsewhere: tuple[Substitute, ...] = ()
 
 
 class Receipt(NamedTuple):

@@ -140,8 +140,11 @@ def _read_date(value: Any) -> Any:
 
 
 DATE: Final = FieldType(_read_date, words="date")
+DATED_SPAN: Final = FieldType(
+    _text_reader(parse_dated_span, "2026-10-14 08:00-09:50, in five-minute steps"), dated_span_text
+)
 DATED_SPANS: Final = _list_type(
-    _text_reader(parse_dated_span, "2026-10-14 08:00-09:50, in five-minute steps"),
+    DATED_SPAN.read,
     dated_span_text,
     "meeting",
     DATES_MAX,

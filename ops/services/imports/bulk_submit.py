@@ -108,6 +108,8 @@ class BulkSubmission:
         self.ignored_notes: dict[str, str] = {}
         """What an older faculty or server ignored, by transaction id."""
         self.results: dict[str, Res] = {}
+        self.rows_around_dates: dict[str, PreviewRow] = {}
+        """The rows that were or will be sent with taken dates, by transaction id. A later preview has them as known."""
         self.applied_moves: list[PreviewMove] = []
         self.amended_ids: set[str] = set()
         """The transaction ids of the requests that have been amended."""
@@ -143,6 +145,10 @@ class BulkSubmission:
         self._effective_date = preview.since
         self._first_day = str(preview.first_day or "")
         self._planned_rooms = preview.planned_rooms
+        self._elsewhere = {row.wish.transaction_id: row.elsewhere for row in rows if row.elsewhere and not row.seq}
+        for row in preview.rows_to_send:
+            self.rows_around_dates.pop(row.wish.transaction_id, None)
+        self.rows_around_dates |= {row.wish.transaction_id: row for row in rows if row.taken_dates}
         self._over_capacity_keys = {row.wish.key for row in rows if row.is_over_capacity}
         self.previewed_results = {row.wish.transaction_id: row.result for row in preview.rows}
         self._moves = preview.moves
@@ -492,6 +498,7 @@ class BulkSubmission:
             planned_only=request.key in self._over_capacity_keys,
             over_capacity=request.key in self._over_capacity_keys,
             attribution=self._attribution,
+            elsewhere=self._elsewhere.get(request.transaction_id, ()),
         )
 
     def _record_result(self, faculty_id: int, response: Res) -> bool:
@@ -524,9 +531,9 @@ class BulkSubmission:
             and not _is_unresolved(response)
             and _comparable_rooms(response, is_amended) != _comparable_rooms(previewed_result, is_amended)
         ):
-            self.mismatches.append(
-                PreviewMismatch(request, previewed_result, response, self._planned_rooms.get(response.transaction_id))
-            )
+            planned_room = self._planned_rooms.get(response.transaction_id)
+            elsewhere = self._elsewhere.get(response.transaction_id, ())
+            self.mismatches.append(PreviewMismatch(request, previewed_result, response, planned_room, elsewhere))
         return not self._should_halt
 
 

@@ -20,10 +20,13 @@ from ops.text.instructors import clashes_in_words
 from ops.text.meeting_times import join_with_and
 from ops.text.refusals import ENGLISH
 from ops.text.row_changes import ValueChange, allocations_in_words, change_in_words, meetings_in_words, reason_in_words
+from ops.text.taken_dates import taken_dates_in_words
 from ops.text.translations import Translations
 from projections.rooms.commands import ACCEPTED, CANCELED, DENIED, Result
 from projections.rooms.domain.meeting_times import Hours
-from projections.rooms.domain.requirements import ANY
+from projections.rooms.domain.requirements import ANY, dated_span_text
+from projections.rooms.domain.series import dated_span_of
+from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.matching.list_comparison import Conflict
 from projections.rooms.planning.matching.row_changes import DATES, DETAILS
@@ -60,6 +63,9 @@ class RowResult(NamedTuple):
     - `meetings`: for a changed row, the meetings that change, in words
     - `room_problem`: for a new row that is to keep the room that it names, why it does not
     - `blocking_request`: the number of the pending request that `reason` or `room_problem` names
+    - `taken_dates`: if this import gives it a nearly free room, that room and the exceptions, in words
+    - `unplaced`: its booking's coming meetings without a room
+    - `newly_unplaced_count`: how many of them this import leaves without a room
     """
 
     kind: RowKind
@@ -80,6 +86,19 @@ class RowResult(NamedTuple):
     meetings: Sequence[str] = ()
     room_problem: str = ""
     blocking_request: int | None = None
+    taken_dates: str = ""
+    unplaced: Sequence[Occurrence] = ()
+    newly_unplaced_count: int = 0
+
+    @property
+    def all_notes(self) -> list[str]:
+        """The notes for a reader who sees no separate groups of rows."""
+        return list(filter(None, (self.room_problem, self.taken_dates, *self.notes)))
+
+    @property
+    def unplaced_texts(self) -> list[str]:
+        """`unplaced` for programs, such as `2026-10-13 10:00-12:00`."""
+        return [dated_span_text(dated_span_of(meeting)) for meeting in self.unplaced]
 
 
 class ImportReport:
@@ -137,6 +156,11 @@ class ImportReport:
     def rows_losing_named_rooms(self) -> Sequence[RowResult]:
         """The new rows that do not keep the rooms that they name."""
         return [row for row in self.rows if row.room_problem]
+
+    @property
+    def rows_with_taken_dates(self) -> Sequence[RowResult]:
+        """The rows that get a nearly free room, beginning with those that have meetings without any."""
+        return sorted((row for row in self.rows if row.taken_dates), key=lambda row: not row.newly_unplaced_count)
 
     @property
     def would_keeping_rooms_matter(self) -> bool:
@@ -201,6 +225,7 @@ class ImportReport:
                 reason += f"; {cause}"
             else:
                 room_problem += f"; {cause}"
+        dated = self._row_with_booked_dates(latest, result, status)
         return RowResult(
             self._classify_row(first, latest, status),
             request.line,
@@ -208,7 +233,7 @@ class ImportReport:
             status,
             request,
             transaction_id,
-            rooms,
+            sorted(rooms, key=lambda room: room != dated.usual_room) if dated.usual_room else rooms,
             former_rooms,
             changes,
             reason,
@@ -220,7 +245,17 @@ class ImportReport:
             list(meetings_in_words(first, self._translate)) if not latest.is_refused else (),
             room_problem,
             held.request if held else None,
+            taken_dates_in_words(dated.usual_room, dated.taken_dates, self._translate) if dated.taken_dates else "",
+            dated.unplaced,
+            sum(not taken.room for taken in dated.taken_dates),
         )
+
+    def _row_with_booked_dates(self, row: PreviewRow, result: Result | Res | None, status: str) -> PreviewRow:
+        """Return the row with the `taken_dates` and `unplaced` meetings that its result has."""
+        if self._submission is not None:
+            row = self._submission.rows_around_dates.get(row.wish.transaction_id, row)
+        is_divided = status == ACCEPTED and result is not None and result.now is not None
+        return row if is_divided or not (row.taken_dates or row.unplaced) else row._replace(taken_dates=(), unplaced=())
 
     def _status_and_booking(
         self, latest: PreviewRow, result: Result | Res | None, former_rooms: Sequence[str]
@@ -302,6 +337,8 @@ class ImportReport:
             yield translate(
                 "imports.notes.too_small", rooms=join_with_and(latest.too_small, translate), count=len(latest.too_small)
             )
+        if latest.nearly_free_room:
+            yield translate("taken_dates.again", room=latest.nearly_free_room)
         for label in first.gone:
             yield translate("imports.notes.gone", label=label)
         if first.has_other_features:

@@ -15,6 +15,7 @@ from nodes.rooms.client.sender import Sender
 from ops.errors import OperationError
 from ops.lists.requests import RequestImport
 from ops.services.bookings.new_requests import default_start_date
+from ops.services.imports.booked_dates import read_booked_dates
 from ops.services.imports.bulk_submit import BulkSubmission
 from ops.services.imports.import_preview import (
     PlanningProgress,
@@ -25,6 +26,7 @@ from ops.services.imports.import_preview import (
 from ops.services.imports.log_access import ImportLog
 from ops.services.imports.permissions import may_change_faculty, operator_of, requestable_faculties
 from ops.services.imports.preview_mismatches import (
+    IGNORED_DATES,
     MismatchCause,
     PreviewMismatch,
     find_mismatch_cause,
@@ -87,6 +89,7 @@ class ListImport:
     mismatches: list[tuple[PreviewMismatch, MismatchCause]] = field(default_factory=list)
     was_outdated: bool = False
     _releasable_ids: frozenset[str] | None = None
+    _books_around_dates: bool = True
 
     is_in_foreground: ClassVar[bool] = False
     """Whether signals and unanswered rows stop the import. Otherwise it continues after a failover."""
@@ -228,6 +231,11 @@ class ListImport:
             find_causes = partial(_find_mismatch_causes, submission.mismatches[start : start + MISMATCHES_PER_QUERY])
             causes += self.log.query_after(find_causes, submission.last_receipt)
         self.mismatches += zip(submission.mismatches, causes, strict=True)
+        if any(cause.code == IGNORED_DATES for cause in causes):
+            self._books_around_dates = False
+        if sent_rows := [row for key, row in submission.rows_around_dates.items() if key in submission.results]:
+            read_dates = partial(read_booked_dates, rows=sent_rows)
+            submission.rows_around_dates |= self.log.query_after(read_dates, submission.last_receipt)
         return causes
 
     def _adopt_new_plan(self, submission: BulkSubmission, options: ImportOptions) -> bool:
@@ -251,6 +259,7 @@ class ListImport:
             releasable=self._releasable_ids,
             exported=self.parsed_file.exported,
             roomless_sections=self.parsed_file.roomless_sections,
+            books_around_dates=self._books_around_dates,
         )
 
         def preview_on(state: Fold) -> Iterator[PlanningProgress | ListPreview]:

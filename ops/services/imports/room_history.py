@@ -5,6 +5,7 @@ from __future__ import annotations
 from ops.text.reasons import HOURS_CHANGED, IMPORT_UNDONE, MOVED_FOR_LIST, ROW_CHANGED
 from projections.rooms.domain.periods import ALWAYS, Times, union
 from projections.rooms.domain.requested_dates import seats_during
+from projections.rooms.domain.taken_dates import AROUND_TAKEN_DATES
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.term_bookings import RoomSources
@@ -102,4 +103,4 @@ def _named_room(booking: Booking) -> int | None:
 
 
 def is_by_import(step: BookingStep) -> bool:
-    return step.reason in (ROW_CHANGED, HOURS_CHANGED, IMPORT_UNDONE, MOVED_FOR_LIST)
+    return step.reason in (ROW_CHANGED, HOURS_CHANGED, IMPORT_UNDONE, MOVED_FOR_LIST, AROUND_TAKEN_DATES)

@@ -53,7 +53,7 @@ class SectionResult(msgspec.Struct):
     id: int | str | None
     status: _Status
     transaction_id: str | None
-    rooms: Annotated[list[str], Meta(description="The section's current rooms.")]
+    rooms: Annotated[list[str], Meta(description="The section's current rooms, beginning with its usual one.")]
     reason: str | None
     receipt: Receipt | None
     notes: Annotated[list[str], Meta(description="Warnings for people, such as a room that is too small.")]
@@ -63,6 +63,10 @@ class SectionResult(msgspec.Struct):
     meetings: Annotated[list[str], Meta(description="In words, the meetings that are removed, added or moved.")] = []
     name: Annotated[str, Meta(description="The course and section.")] = ""
     line: Annotated[int | None, Meta(description="In a file, the section's first line.")] = None
+    unplaced: Annotated[
+        list[str] | msgspec.UnsetType,
+        Meta(description="Its coming meetings without a room, such as `2026-10-13 10:00-12:00`; only if it has any."),
+    ] = msgspec.UNSET
 
 
 class MissingSection(msgspec.Struct):
@@ -137,13 +141,14 @@ def build_import_result(
                 list(result.rooms),
                 result.reason or None,
                 to_api_receipt(receipt) if result.kind != RowKind.CONFLICTING and result.status != CANCELED else None,
-                [*parsed_list.notes.get(index, ()), *filter(None, (result.room_problem, *result.notes))],
+                [*parsed_list.notes.get(index, ()), *result.all_notes],
                 dates,
                 result.kind,
                 [ChangedValue(**change.to_json_fields()) for change in result.changes],
                 list(result.meetings),
                 result.name,
                 None if rows else result.line,
+                result.unplaced_texts or msgspec.UNSET,
             )
         )
     missing = [

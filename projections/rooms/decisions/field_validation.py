@@ -85,6 +85,7 @@ _ENGLISH: Final = {
     "pauta": "series",
     "cuentas": "accounts",
     "docencia": "assignments",
+    "fuera": "elsewhere",
 }
 """The English name of each field whose wire name differs."""
 

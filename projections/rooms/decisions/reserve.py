@@ -40,6 +40,7 @@ from projections.rooms.decisions.results import expiry_event as expiry_event
 from projections.rooms.decisions.results import invalid_result as invalid_result
 from projections.rooms.decisions.results import timeout_result as timeout_result
 from projections.rooms.decisions.retries import answer_retry_of_finished, answer_retry_of_hold, without_past_rooms
+from projections.rooms.decisions.substitute_rooms import bad_elsewhere_reason, complete_booking, first_free_stretch
 from projections.rooms.directory.events import ProgramAliased
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.headcount import seats_in
@@ -123,6 +124,9 @@ def decide_reserve(
     term = state.terms.get(command.term)
     if (refusal := _check_term_and_names(state, command, term, request_id)) is not None:
         return ReadResult(refusal)
+    if command.elsewhere and (owner or not command.accept):
+        # Only a confirmed booking can be corrected, and a requester's may have to wait for approval.
+        command = command._replace(elsewhere=())
     decision = _decide_new_request(state, settings, command, term, request_id, now_us)
     # The faculty numbers this program differently from the log. Record its id as an alias for later requests.
     if command.program_id != sent_program_id and not command.by_name:
@@ -183,6 +187,7 @@ def _decide_new_request(
         reason = "wrong number of planned rooms; name the first in prevista, and all others in otras_previstas"
         return ReadResult(invalid_result(command.transaction_id, commands.BAD_FIELD, reason))
     sender_day = ""
+    calendar = settings.calendar_of(command.term) if term is None else term.calendar
     if command.fit is not None:
         if command.fit.accounts and not state.directory.allows_accounts:
             return ReadResult(not_activated_result(command.transaction_id))
@@ -192,11 +197,11 @@ def _decide_new_request(
             return ReadResult(not_activated_result(command.transaction_id))
         sender_day = command.fit.since
         try:
-            command = _with_resolved_dates(
-                command, command.fit, settings.calendar_of(command.term) if term is None else term.calendar
-            )
+            command = _with_resolved_dates(command, command.fit, calendar)
         except InvalidDates as error:
             return ReadResult(invalid_result(command.transaction_id, commands.BAD_FIELD, truncate_reason(str(error))))
+    if command.elsewhere and (bad_elsewhere := bad_elsewhere_reason(command, calendar)):
+        return ReadResult(invalid_result(command.transaction_id, commands.BAD_FIELD, bad_elsewhere))
     if command.checks and (mistake := find_likely_mistake(state, command, term)) is not None:
         return ReadResult(mistake)
     if (term_refusal := _term_refusal_reason(state, settings, command.term, term)) is not None:
@@ -213,7 +218,32 @@ def _decide_new_request(
         return Refused(Result(command.transaction_id, commands.UNAVAILABLE, *refusal))
     if unsatisfiable and term:
         return Accepted(_unsatisfiable_events(state, command, term, request_id), unsatisfiable)
+    if command.elsewhere and (decision := _book_around_taken_dates(state, settings, command, request_id, now_us)):
+        return decision
     return _propose_or_deny(state, settings, command, request_id, now_us, sender_day)
+
+
+def _book_around_taken_dates(
+    state: WriteModel, settings: DecisionSettings, command: Reserve, request_id: str | bytes, now_us: int
+) -> Decision | None:
+    """Decide a request with `elsewhere`, or return None if its planned room is taken for further meetings."""
+    term = state.terms.get(command.term) or _unopened_term(state, settings, command.term)
+    stretch = first_free_stretch(command, term)
+    if stretch is None:
+        return None
+    decision = _propose_or_deny(state, settings, command._replace(fit=stretch), request_id, now_us)
+    if not isinstance(decision, Accepted):
+        return decision
+    correction, reply = complete_booking(command, term, stretch, decision.answer)
+    return Accepted([*decision.events, correction], reply, decision.reports)
+
+
+def _unopened_term(state: WriteModel, settings: DecisionSettings, name: str) -> Term:
+    """Return a temporary term to choose rooms from, because deciding must not modify the state."""
+    term = Term(name, state.opened_term_count + 1, settings.catalog)
+    term.timetable.calendar = settings.calendar_of(name)
+    term.neighbors = state.overlapping_terms(name, term.calendar)
+    return term
 
 
 def _term_refusal_reason(state: WriteModel, settings: DecisionSettings, name: str, term: Term | None) -> str | None:
@@ -359,10 +389,8 @@ def _propose_or_deny(
     actor = faculty_actor(command.faculty_id)
     new_events = _registration_events(state, command, actor, request_id)
     term = state.terms.get(command.term)
-    if term is None:  # choose from a temporary term, because deciding must not modify the state
-        term = Term(command.term, state.opened_term_count + 1, settings.catalog)
-        term.timetable.calendar = settings.calendar_of(term.name)
-        term.neighbors = state.overlapping_terms(term.name, term.calendar)
+    if term is None:
+        term = _unopened_term(state, settings, command.term)
         new_events += [
             *term_opening_events(state, term, actor, request_id),
             *configured_date_events(settings, term, request_id),

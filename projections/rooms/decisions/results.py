@@ -11,6 +11,7 @@ from projections.rooms.decisions.field_validation import (
     truncate_reason,
 )
 from projections.rooms.decisions.prechecks import why_no_room_fits
+from projections.rooms.decisions.substitute_rooms import was_booked_around_dates
 from projections.rooms.directory.commands import NOT_ACTIVATED, NOT_ACTIVATED_REASON
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.requirements import ANY, Requirements
@@ -109,6 +110,8 @@ def result_of(state: WriteModel, transaction_id: str, faculty_id: int, outcome: 
     if outcome.ending == outcomes.CONFIRMED:
         names = catalog.names
         original_requirements = state.original_requirements((faculty_id, request_id_of(transaction_id)), outcome)
+        if original_requirements != outcome.fit and was_booked_around_dates(state, faculty_id, transaction_id):
+            original_requirements = outcome.fit  # the sender never asked for the stretch that was reserved first
         requirements = None if original_requirements == ANY else original_requirements
         result = accepted_result(
             transaction_id, names(outcome.classrooms), names(outcome.labs), names(outcome.mobile), requirements

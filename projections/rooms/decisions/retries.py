@@ -19,6 +19,7 @@ from projections.rooms.decisions.results import (
     result_of,
     timeout_result,
 )
+from projections.rooms.decisions.substitute_rooms import was_booked_around_dates
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import normalize_for_retry
 from projections.rooms.domain.requirements import ANY, EVENTS_PROGRAM, FLAT_FIELDS, Requirements
@@ -62,9 +63,25 @@ def answer_retry_of_finished(state: WriteModel, command: Reserve, outcome: Trans
     term = state.term_by_number(outcome.term)
     original = state.original_requirements((command.faculty_id, request_id_of(command.transaction_id)), outcome)
     differing = _differing_fields(command, term, outcome, outcome.fit)
-    if differing and _differing_fields(command, term, outcome, original):
+    is_different = differing and _differing_fields(command, term, outcome, original)
+    if is_different and not _repeats_request_around_dates(state, command, term, outcome, original):
         return _conflict_result(command, differing)
     return ReadResult(result_of(state, command.transaction_id, command.faculty_id, outcome), outcome.seq)
+
+
+def _repeats_request_around_dates(
+    state: WriteModel, command: Reserve, term: Term, outcome: TransactionOutcome, stretch: Requirements
+) -> bool:
+    """Return whether a request includes the `stretch` that was reserved for it. The state has no more of its days."""
+    requested = command.fit or ANY
+    if not was_booked_around_dates(state, command.faculty_id, command.transaction_id):
+        return False
+    if stretch.dates:
+        includes_stretch = set(stretch.dates) <= set(requested.dates)
+    else:
+        includes_stretch = requested.first <= stretch.first and stretch.last <= (requested.last or stretch.last)
+    limited = requested._replace(first=stretch.first, last=stretch.last, dates=stretch.dates or requested.dates)
+    return includes_stretch and not _differing_fields(command._replace(fit=limited), term, outcome, stretch)
 
 
 def without_past_rooms(decision: Decision, state: WriteModel, transaction: TransactionKey, today: date) -> Decision:

@@ -23,6 +23,7 @@ from projections.rooms.planning.term_bookings import Outcomes
 from projections.rooms.planning.term_bookings import SupersededAllocation as SupersededAllocation
 from projections.rooms.planning.trial.booking_changes import BookingChanges, with_steps
 from projections.rooms.planning.trial.dry_run import DryRun
+from projections.rooms.planning.trial.partial_rooms import rows_with_nearly_free_rooms, rows_with_partial_rooms
 from projections.rooms.planning.trial.preview_rows import RowPreparer
 from projections.rooms.planning.trial.room_details import (
     count_allocated_rooms,
@@ -86,7 +87,7 @@ class ImportPreview:
             return planned_preview
         in_order = unplanned._run(wishes, term, options._replace(in_order=True), planner, context)
         pairs = zip(planned_preview.rows, in_order.rows, strict=True)
-        if all(row.has_room for row, ordered_row in pairs if ordered_row.has_room):
+        if all(row.has_room for row, ordered_row in pairs if ordered_row.has_room and not ordered_row.elsewhere):
             return planned_preview
         return in_order._replace(options=options, is_plan_dropped=True)
 
@@ -190,7 +191,10 @@ class ImportPreview:
         preview = with_steps(preview, changes)
         preview = preview._replace(missing_members=list(preparer.describe_missing_members(comparison, changes.rows)))
 
-        trial = RequestTrial(dry_run, term, rows, planner, changes.awaited_rooms, context.history.over_capacity)
+        over_capacity = context.history.over_capacity
+        trial = RequestTrial(
+            dry_run, term, rows, planner, changes.awaited_rooms, over_capacity, context.books_around_dates
+        )
         preview, decided_rows = trial.run(preview)
         rows |= decided_rows
         for index, stored_row in preparer.retried.items():
@@ -199,6 +203,9 @@ class ImportPreview:
 
         # The remaining steps only describe the final state.
         rows |= rows_with_room_details(dry_run, open_term, rows, room_counts)
+        rows |= rows_with_partial_rooms(dry_run, dry_run.term(term), rows)
+        if context.books_around_dates and not options.again:
+            rows |= rows_with_nearly_free_rooms(dry_run, open_term, rows)
         rows |= rows_with_held_rooms(dry_run, open_term, rows)
         rows |= rows_with_clashes(dry_run, open_term, rows, preview.withdrawn_bookings, outcomes, context.history)
         for index, row in enumerate(comparison.rows):
@@ -236,7 +243,7 @@ def _with_violations(
 def _rows_with_earlier_plan(rows: RowsByIndex, earlier: ListPreview) -> RowsByIndex:
     """Return the rows that an interrupted import has not sent yet, with the rooms that it planned for them."""
     return {
-        index: row._replace(planned=earlier_row.planned)
+        index: row._replace(planned=earlier_row.planned, elsewhere=earlier_row.elsewhere)
         for (index, row), earlier_row in zip(rows.items(), earlier.rows, strict=True)
         if not row.is_known
     }

@@ -13,7 +13,8 @@ from projections.rooms.domain.date_scope import date_scope, is_term_over
 from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
-from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.domain.taken_dates import Substitute
+from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.planning.import_check import Violation
 from projections.rooms.planning.import_options import ImportOptions
@@ -35,6 +36,17 @@ class UnpairedBooking(NamedTuple):
     is_denied: bool
 
 
+class TakenDate(NamedTuple):
+    """A meeting for which a class's usual room is taken by the booking `occupant`, or closed if that is empty.
+
+    `room` is the id of the meeting's substitute, or empty if it has no room.
+    """
+
+    meeting: Occurrence
+    room: str
+    occupant: str
+
+
 @added_fields(
     "seq",
     "changes",
@@ -52,6 +64,7 @@ class UnpairedBooking(NamedTuple):
         ("clashes",),
         ("unseated",),
         ("violation",),
+        ("elsewhere", "usual_room", "taken_dates", "unplaced", "nearly_free_room"),
     ],
 )
 class PreviewRow(NamedTuple):
@@ -83,6 +96,11 @@ class PreviewRow(NamedTuple):
     is_room_a_lab: Whether the room that it names is unsuitable only because it is a lab.
     clashes: The other classes that its instructors would newly have at the same time.
     violation: For `Conflict.FAILED_CHECK`, the harm that the row would do.
+    elsewhere: What to send as `Reserve.elsewhere`, if its planned room is only nearly free.
+    usual_room: The room of most of its meetings, if it needs one room and some meetings have another or none.
+    taken_dates: If this import gives it a nearly free room, the coming meetings for which that room is taken.
+    unplaced: Its booking's coming meetings without a room, whatever the cause.
+    nearly_free_room: For an earlier denial that is not tried again, a room that it would get for most meetings.
     """
 
     wish: ImportedRequest
@@ -118,6 +136,11 @@ class PreviewRow(NamedTuple):
     clashes: Sequence[Clash] = ()
     unseated: int = 0
     violation: Violation | None = None
+    elsewhere: tuple[Substitute, ...] = ()
+    usual_room: str = ""
+    taken_dates: Sequence[TakenDate] = ()
+    unplaced: Sequence[Occurrence] = ()
+    nearly_free_room: str = ""
 
     @property
     def request(self) -> ImportedRequest:

@@ -164,9 +164,18 @@ def print_room_plan(report: ImportReport, preview: ListPreview) -> None:
     slots = list(full_slots_in_words(preview, translate))
     unplaced = report.results_by_kind[RowKind.UNPLACED]
     _print_full_slots(slots)
+    print_taken_dates(report)
     _print_unplaced_sections(unplaced, preview)
-    if preview.moves or slots or unplaced:
+    if preview.moves or slots or unplaced or report.rows_with_taken_dates:
         click.echo()
+
+
+def print_taken_dates(report: ImportReport) -> None:
+    """Print each section that gets a nearly free room, with the dates on which that room is taken."""
+    if rows := report.rows_with_taken_dates:
+        echo(f"\n{get_translations(LANGUAGE)('imports.headings.taken_dates', count=len(rows))}:")
+    for row in rows:
+        echo(printable_text(f"  line {row.line}: {row.name}: {row.taken_dates}"))
 
 
 def _print_full_slots(slots: Sequence[FullSlotText]) -> None:
@@ -251,7 +260,7 @@ def print_moves(preview: ListPreview) -> None:
 
 def print_preview_mismatches(mismatches: Sequence[PreviewMismatch], causes: Sequence[MismatchCause]) -> None:
     """Print on stderr each result that differs from the preview, and why."""
-    for (request, previewed_result, actual_result, _), cause in zip(mismatches, causes, strict=True):
+    for (request, previewed_result, actual_result, *_), cause in zip(mismatches, causes, strict=True):
         difference = f"got {describe_result(actual_result)}, not {describe_result(previewed_result)} as shown"
         difference += f": {cause.in_words(get_translations(LANGUAGE))}"
         echo(
@@ -282,8 +291,9 @@ def print_json_results(report: ImportReport, receipts: Mapping[str, Receipt], *,
                 "change": row.kind,
                 "rooms": list(row.rooms),
                 "changes": [change.to_json_fields() for change in row.changes],
-                "notes": list(filter(None, (row.room_problem, *row.notes))),
+                "notes": row.all_notes,
                 "meetings": list(row.meetings),
+                **({"unplaced": row.unplaced_texts} if row.unplaced else {}),
                 **({"recibo": None, "dry_run": True} if is_dry_run else {}),
             }
         )
@@ -315,7 +325,11 @@ def print_results(report: ImportReport, submission: BulkSubmission, elapsed_s: f
         for row in report.rows
         if row.status not in (ACCEPTED, PENDING) and not row.is_repeated
     ]
+    lacking_rooms = [row for row in report.rows if row.newly_unplaced_count]
+    rows += [{"line": row.line, "program": row.name, "why": row.taken_dates} for row in lacking_rooms]
     if rows:
         print_table(rows, ("line", "program", "why"))
+    if lacking_rooms:
+        echo("To see the meetings without a room and what would help, run: aulario today")
     if any(row.status == DENIED for row in report.results_by_kind[RowKind.UNPLACED]):
         echo("To see who has the rooms and what would help, run: aulario explain PROGRAM")

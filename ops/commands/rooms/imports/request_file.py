@@ -325,7 +325,10 @@ def _summarize_preview(preview: ListPreview | None) -> str:
     if preview is None:
         return ""
     with_room = sum(row.has_room for row in preview.rows_to_send)
-    effects = [f"{with_room} with a room", f"{len(preview.rows_to_send) - with_room} without"]
+    around_dates = sum(bool(row.taken_dates) for row in preview.rows_to_send)
+    effects = [f"{with_room - around_dates} with a room", f"{len(preview.rows_to_send) - with_room} without"]
+    if around_dates:
+        effects.insert(1, f"{around_dates} with one on most dates")
     changed_count = sum(not row.is_refused for row in preview.changed_rows)
     numbers = (len(preview.moves), "move"), (changed_count, "change"), (preview.release_count, "release")
     effects += [format_count(number, noun) for number, noun in numbers if number]
@@ -404,7 +407,9 @@ def _exit_status(submission: BulkSubmission, report: ImportReport) -> int:
 
 
 def _has_refused_rows(report: ImportReport) -> bool:
-    return bool(report.results_by_kind[RowKind.UNPLACED] or report.results_by_kind[RowKind.CONFLICTING])
+    rows = report.results_by_kind
+    leaves_meeting_without_room = any(row.newly_unplaced_count for row in report.rows)
+    return bool(rows[RowKind.UNPLACED] or rows[RowKind.CONFLICTING]) or leaves_meeting_without_room
 
 
 def _print_preview(

@@ -8,6 +8,7 @@ from typing import NamedTuple, TypeAlias
 
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.policies.other_times import OtherTime
 
 
@@ -81,6 +82,7 @@ class Unassigned(NamedTuple):
     other_times: Sequence[OtherTime]
 
 
+@added_fields("has_bound")
 class Plan(NamedTuple):
     """The rooms for a list of sections. Sections are identified by their index in that list.
 
@@ -92,6 +94,7 @@ class Plan(NamedTuple):
     - `full_slots`: in order of time; they may share sections, so their shortages do not add up
     - `unassigned`: the details for each section without a room
     - `timed_out`: whether the time limit ended the search, so that planning again may give another result
+    - `has_bound`: False if `upper_bound` is merely the number of sections, because no better one is known
     """
 
     rooms: Sequence[str | None]
@@ -102,6 +105,7 @@ class Plan(NamedTuple):
     full_slots: Sequence[FullSlot]
     unassigned: Mapping[int, Unassigned]
     timed_out: bool
+    has_bound: bool = True
 
     @property
     def assigned_count(self) -> int:

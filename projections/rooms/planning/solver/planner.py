@@ -12,6 +12,7 @@ from projections.rooms.domain.term_calendar import requested_times
 from projections.rooms.planning.solver.crowded_classes import move_to_named_rooms, seat_crowded_classes
 from projections.rooms.planning.solver.ejection_chains import MOVES_MAX, assign_by_ejection_chains
 from projections.rooms.planning.solver.lower_bound import unassignable_sections, unassigned_lower_bound
+from projections.rooms.planning.solver.nearly_free import assign_remaining_sections, problem_with_nearly_free_rooms
 from projections.rooms.planning.solver.partial_assignment import NO_ROOM, Assignment
 from projections.rooms.planning.solver.plan_types import (
     Cause,
@@ -49,6 +50,7 @@ def plan_rooms(
     progress: Progress = lambda _phase, _assigned_count: None,
     over_capacity: Collection[tuple[int, str, str]] = (),
     named_rooms: _NamedRooms | None = None,
+    uses_nearly_free_rooms: bool = False,
 ) -> Plan:
     """Assign rooms to as many of the sections as possible.
 
@@ -63,44 +65,69 @@ def plan_rooms(
     - `move` also finds larger rooms for classes that lack seats, except for bookings with a headcount and those in
       `over_capacity` (faculty id, transaction id, room). If moves free one of the `named_rooms`, it goes to its section
       (by index) or allocation (by faculty id and transaction id).
+    - With `uses_nearly_free_rooms`, a section's room may be taken on a few of its dates if more sections then fit.
+      Send such a section with `Reserve.elsewhere`.
     - Once `out_of_time` returns true, the best plan so far is returned. Otherwise the result is deterministic.
     """
     allocations = movable_allocations(state, term, since)
     reporter = _ProgressReporter(out_of_time, progress)
     planner = _Planner(term, sections, allocations if move else (), ignore_order, reporter)
-    assignment, assigned_ignoring_order = planner.search()
+    assignment, alternative = planner.search()
     is_crowded = any(0 < term.catalog.rooms[each.room].seats < each.section.fit.seats for each in allocations)
-    if assignment.problem.homes or (move and is_crowded):
+    is_moving = bool(assignment.problem.homes) or (move and is_crowded)
+    moved_allocations = allocations
+    if is_moving:
         assignment = planner.finish_moves(assignment, over_capacity, named_rooms or {})
-    else:
+        destinations = [assignment.problem.positions[room] for room in assignment.rooms[len(sections) :]]
+        moved_allocations = [each._replace(room=room) for each, room in zip(allocations, destinations, strict=True)]
+    moves = []
+    for (section, transaction_id, room, *_), moved in zip(allocations, moved_allocations, strict=True):
+        if moved.room != room:
+            old_id, new_id = term.catalog.names((room, moved.room))
+            moves.append(Move(section.faculty_id, transaction_id, old_id, new_id, section.program_id, section.fit))
+
+    rooms = wider_problem = None
+    if NO_ROOM in assignment.rooms:
+        rooms = _rooms_after_moves(term, allocations, moved_allocations if is_moving else ())
+        wider_problem = problem_with_nearly_free_rooms(rooms, sections) if uses_nearly_free_rooms else None
+    has_gained = False
+    if wider_problem is not None:
+        assigned_before = _assigned_count(assignment)
+        assignment, alternative = planner.add_nearly_free_rooms(wider_problem, assignment, alternative)
+        has_gained = _assigned_count(assignment) > assigned_before
+    if has_gained or not is_moving:
         has_time = partial(reporter.report_and_check_time, Phase.IMPROVE, _assigned_count(assignment))
-        improve_assignment(assignment, allocations, has_time)
+        improve_assignment(assignment, moved_allocations, has_time)
+    if has_gained and is_moving:
+        move_to_named_rooms(assignment, planner.named_rooms_of_sections(named_rooms or {}))
+
     problem = assignment.problem
     assigned_count = _assigned_count(assignment)
-
-    ids = [None if room == NO_ROOM else term.catalog.ids[problem.positions[room]] for room in assignment.rooms]
-    moves = [
-        Move(section.faculty_id, transaction_id, term.catalog.ids[room], destination, section.program_id, section.fit)
-        for (section, transaction_id, room, *_), destination in zip(allocations, ids[len(sections) :], strict=False)
-        if destination is not None and destination != term.catalog.ids[room]
-    ]
-    required_sections = sum(1 << section for section in problem.homes)
-    if not ignore_order:
-        required_sections |= planner.served_in_order
-    unassigned_bound = unassigned_lower_bound(
-        assignment, required_sections, unassignable_sections(assignment, required_sections)
-    )
+    # The bound takes a nearly free room for free or for fixed, but a move could also free it for another section.
+    has_bound = not (move and wider_problem)
     slots = full_slots(assignment, term.catalog)
+    ids = [None if room == NO_ROOM else term.catalog.ids[problem.positions[room]] for room in assignment.rooms]
     return Plan(
         rooms=ids[: len(sections)],
         moves=moves,
-        upper_bound=assigned_count + assignment.unassigned.bit_count() - unassigned_bound,
+        upper_bound=planner.upper_bound(assignment) if has_bound else len(sections),
         assigned_in_order=planner.served_in_order.bit_count(),
-        assigned_ignoring_order=max(assigned_ignoring_order, assigned_count),
+        assigned_ignoring_order=max(_assigned_count(alternative), assigned_count) if has_bound else assigned_count,
         full_slots=slots,
-        unassigned=_explain_unassigned(term, allocations, assignment, slots),
+        unassigned={} if rooms is None else _explain_unassigned(term, rooms, allocations, assignment, slots),
         timed_out=reporter.timed_out,
+        has_bound=has_bound,
     )
+
+
+def _rooms_after_moves(
+    term: Term, allocations: Sequence[MovableAllocation], moved: Sequence[MovableAllocation]
+) -> TermRooms:
+    """Return the term's occupancy, given all its `allocations` with their new rooms, or none if nothing may move."""
+    rooms = TermRooms(term, allocations if moved else ())
+    for allocation in moved:
+        rooms.take(allocation.section, allocation.room)
+    return rooms
 
 
 class _ProgressReporter:
@@ -148,8 +175,8 @@ class _Planner:
             self._list_order, key=lambda section: (-sections[section].fit.seats, -self._problem.duration[section])
         )
 
-    def search(self) -> tuple[Assignment, int]:
-        """Return the best assignment, and the number of sections that get a room if the order is ignored.
+    def search(self) -> tuple[Assignment, Assignment]:
+        """Return the best assignment, and that of the other mode: with the order ignored, or else respected.
 
         Either search can be the luckier one, so both run in both modes unless the result is already certain. Each mode
         starts with its own, in case the time runs out.
@@ -162,7 +189,7 @@ class _Planner:
         search.assign_by_priority(self._largest_first_order)
         is_optimal = unordered.unassigned.bit_count() == unassigned_bound and not self._movable_allocations
         if self._ignore_order and is_optimal:
-            return unordered, _assigned_count(unordered)
+            return unordered, unordered
         if ordered_assignment is None:
             ordered_assignment = self._search_in_order() if unordered.unassigned else unordered
         # The search that ignores the order may happen to serve every section that list order serves.
@@ -174,7 +201,47 @@ class _Planner:
         best_assignment = max(
             self._improve_by_moving(unordered, ignores_order=True), ordered_assignment, key=_assigned_count
         )
-        return best_assignment if self._ignore_order else ordered_assignment, _assigned_count(best_assignment)
+        return (best_assignment, ordered_assignment) if self._ignore_order else (ordered_assignment, best_assignment)
+
+    def add_nearly_free_rooms(
+        self, problem: PlanningProblem, assignment: Assignment, alternative: Assignment
+    ) -> tuple[Assignment, Assignment]:
+        """Continue both results of `search` in a problem that has nearly free rooms too."""
+
+        def extend(earlier: Assignment, *, ignores_order: bool) -> Assignment:
+            rooms = earlier.rooms[: len(self._sections)]
+            order = self._largest_first_order if ignores_order else self._list_order
+            goes_on = self._progress_callback(Phase.SEARCH, ignores_order=ignores_order)
+            extended = assign_remaining_sections(problem, rooms, order, goes_on)
+            # No section should lose a date for nothing.
+            is_better = _assigned_count(extended) > _assigned_count(earlier)
+            return extended if is_better else Assignment(problem, enumerate(rooms))
+
+        is_same = alternative is assignment
+        assignment = extend(assignment, ignores_order=self._ignore_order)
+        is_optimal = assignment.unassigned.bit_count() == unassigned_lower_bound(assignment, 0, 0)
+        # The alternative's rooms may depend on other moves.
+        if is_same or is_optimal or self._movable_allocations:
+            return assignment, assignment
+        alternative = extend(alternative, ignores_order=not self._ignore_order)
+        return (max(assignment, alternative, key=_assigned_count) if self._ignore_order else assignment), alternative
+
+    def upper_bound(self, assignment: Assignment) -> int:
+        """Return the most sections that a plan with these options could assign."""
+        required_sections = sum(1 << section for section in assignment.problem.homes)
+        if not self._ignore_order:
+            required_sections |= self.served_in_order
+        excluded_sections = unassignable_sections(assignment, required_sections)
+        unassigned_bound = unassigned_lower_bound(assignment, required_sections, excluded_sections)
+        return _assigned_count(assignment) + assignment.unassigned.bit_count() - unassigned_bound
+
+    def named_rooms_of_sections(self, named_rooms: _NamedRooms) -> dict[int, int]:
+        """Return the numbers of the new sections' named rooms."""
+        return self._room_numbers({index: named_rooms.get(index) for index in self._list_order})
+
+    def _room_numbers(self, names: Mapping[int, str | None]) -> dict[int, int]:
+        ids = self._term.catalog.ids
+        return {index: self._problem.numbers[ids.index(name)] for index, name in names.items() if name and name in ids}
 
     def finish_moves(
         self, assignment: Assignment, over_capacity: Collection[tuple[int, str, str]], named_rooms: _NamedRooms
@@ -183,12 +250,12 @@ class _Planner:
         problem, ids = self._build_problem_with_moves, self._term.catalog.ids
         assignment = Assignment(problem, (problem.homes | dict(enumerate(assignment.rooms))).items())
         pinned = 0
-        names = {index: named_rooms.get(index) for index in self._list_order}
+        names = {}
         for index, (section, transaction_id, room, *_) in enumerate(self._movable_allocations, len(self._sections)):
             names[index] = named_rooms.get((section.faculty_id, transaction_id))
             if section.fit.headcount or (section.faculty_id, transaction_id, ids[room]) in over_capacity:
                 pinned |= 1 << index
-        targets = {index: problem.numbers[ids.index(name)] for index, name in names.items() if name and name in ids}
+        targets = self.named_rooms_of_sections(named_rooms) | self._room_numbers(names)
         order = self._largest_first_order if self._ignore_order else self._list_order
         has_time = partial(self._reporter.report_and_check_time, Phase.IMPROVE, _assigned_count(assignment))
         # A long chain that fails is slow, so every class first gets its chance at a short one.
@@ -258,16 +325,20 @@ def _assigned_count(assignment: Assignment) -> int:
 
 
 def _explain_unassigned(
-    term: Term, allocations: Sequence[MovableAllocation], assignment: Assignment, slots: Sequence[FullSlot]
+    term: Term,
+    rooms: TermRooms,
+    allocations: Sequence[MovableAllocation],
+    assignment: Assignment,
+    slots: Sequence[FullSlot],
 ) -> Mapping[int, Unassigned]:
-    """Return the cause and other possible times for each section without a room."""
+    """Return the cause and other possible times for each section without a room. The new sections take `rooms`."""
     if NO_ROOM not in assignment.rooms:
         return {}
     problem = assignment.problem
-    rooms = TermRooms(term, allocations if problem.homes else ())
-    for section, room in zip(problem.sections, assignment.rooms, strict=True):
-        if room != NO_ROOM:
-            rooms.take(section, problem.positions[room])
+    for index, room in enumerate(assignment.rooms):
+        if room != NO_ROOM and index not in problem.homes:
+            take = rooms.take_nearly_free if problem.taken_date_count(index, room) else rooms.take
+            take(problem.sections[index], problem.positions[room])
     bookings = [section.fit for section in problem.sections]
     bookings += [allocation.section.fit for allocation in allocations]
     class_hours = TeachingHours.usual(bookings, for_series=True)

@@ -31,6 +31,7 @@ class PlanningProblem:
     By section:
 
     - `candidates`: the suitable rooms that nothing outside the problem occupies
+    - `nearly_free`: the further candidates that are taken on a few dates, each set with its number of such dates
     - `levels`: the candidates grouped by rank, best first
     - `slots`: the slots that it covers
     - `neighbors`: the sections that share a slot with it, including itself
@@ -39,9 +40,16 @@ class PlanningProblem:
     `in_slot` and `slot_times` give each slot's sections and time. `homes` maps each movable allocation to its room.
     """
 
-    def __init__(self, rooms: TermRooms, new: Sequence[Section], movable: Sequence[MovableAllocation]) -> None:
+    def __init__(
+        self,
+        rooms: TermRooms,
+        new: Sequence[Section],
+        movable: Sequence[MovableAllocation],
+        nearly_free: Sequence[Sequence[tuple[int, int]]] = (),
+    ) -> None:
         self._encode_rooms(rooms.catalog)
         self._encode_sections(rooms, new, movable)
+        self._encode_nearly_free_rooms(rooms, nearly_free)
         self.calendar = rooms.calendar
         self._encode_conflicts(rooms.calendar)
 
@@ -74,6 +82,15 @@ class PlanningProblem:
         for section, choice in zip(self.sections, choices, strict=True):
             self.levels.append([renumbered(level) for level in rooms.rank_rooms(section, choice)])
 
+    def _encode_nearly_free_rooms(self, rooms: TermRooms, nearly_free: Sequence[Sequence[tuple[int, int]]]) -> None:
+        renumbered = cache(self._renumber_rooms)
+        self.nearly_free: list[Sequence[tuple[int, int]]] = [()] * len(self.sections)
+        for index, by_count in enumerate(nearly_free):
+            self.nearly_free[index] = [(count, renumbered(choice)) for count, choice in by_count]
+            for _, choice in by_count:
+                self.candidates[index] |= renumbered(choice)
+                self.levels[index] += map(renumbered, filter(None, rooms.rank_rooms(self.sections[index], choice)))
+
     def _encode_conflicts(self, calendar: TermCalendar | None) -> None:
         times = [section.fit.times for section in self.sections]
         slots_by_hours, self.slot_times = time_slots(dict.fromkeys(times), calendar)
@@ -93,6 +110,18 @@ class PlanningProblem:
     def _renumber_rooms(self, room_mask: int) -> int:
         flags = f"{room_mask:0{len(self.positions)}b}"[::-1]
         return int("0" + "".join([flags[position] for position in reversed(self.positions)]), 2)
+
+    def best_room(self, section: int, rooms: int) -> int:
+        """Return the smallest room of the best rank among some of a section's candidates."""
+        best_rooms = next(level & rooms for level in self.levels[section] if level & rooms)
+        return (best_rooms & -best_rooms).bit_length() - 1
+
+    def taken_date_count(self, section: int, room: int) -> int:
+        """Return the number of a section's meetings for which one of its candidates is taken."""
+        for count, rooms in self.nearly_free[section]:
+            if rooms >> room & 1:
+                return count
+        return 0
 
     def single_rooms(self, rooms: int) -> int:
         """Replace the joined rooms in a set by their parts."""

@@ -1,7 +1,7 @@
 """Give the assigned sections better rooms, without taking a room from any of them.
 
-In order of importance, an assignment is better if it moves fewer existing allocations, uses rooms of a higher rank
-(labs, preferences), spreads courses less over buildings, and leaves fewer seats empty.
+In order of importance, an assignment is better if it moves fewer existing allocations, has fewer taken dates, uses
+rooms of a higher rank (labs, preferences), spreads courses less over buildings, and leaves fewer seats empty.
 """
 
 from __future__ import annotations
@@ -18,6 +18,7 @@ from projections.rooms.planning.solver.term_rooms import MovableAllocation
 
 BUILDING_COST: Final = 10**12
 RANK_COST: Final = 10**15
+TAKEN_DATE_COST: Final = 10**17
 MOVE_COST: Final = 10**18
 """Costs in units of one seat that is empty for five minutes. Each outweighs all lesser costs of an exchange."""
 
@@ -208,6 +209,8 @@ class _Exchanges:
                 if level >> room & 1:
                     break
                 cost += RANK_COST
+            if problem.nearly_free[section]:
+                cost += TAKEN_DATE_COST * problem.taken_date_count(section, room)
         return cost - course.in_building.get(problem.building[room], 0) * course.pair_cost
 
     def _cost_of_leaving(self, section: int, destination: int) -> int:

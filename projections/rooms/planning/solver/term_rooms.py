@@ -6,6 +6,7 @@ Rooms are catalog positions, and sets of rooms are bitmasks.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from itertools import chain
 from typing import NamedTuple
 
 from projections.rooms.decisions.corrections import FreeRooms
@@ -13,7 +14,9 @@ from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.headcount import uses_headcount
 from projections.rooms.domain.meeting_times import Hours, is_weekly, spans_of
 from projections.rooms.domain.periods import Times
-from projections.rooms.domain.requested_dates import seats_during, spans_overlapping
+from projections.rooms.domain.requested_dates import merged_spans, seats_during, spans_overlapping
+from projections.rooms.domain.requirements import ANY
+from projections.rooms.domain.taken_dates import may_have_taken_dates, meetings_by_weekly_time, nearly_free_rooms
 from projections.rooms.domain.term_calendar import requested_times
 from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.domain.tuple_compatibility import added_fields
@@ -99,6 +102,8 @@ class TermRooms:
         self._catalog_index = catalog_index(term.catalog)
         self._occupancy = FreeRooms(term)
         self._free_rooms_cache: dict[Hours, int] = {}
+        self._nearly_free_cache: dict[Hours, Sequence[int]] = {}
+        self._free_for_meeting_cache: dict[Times, int] = {}
         for allocation in vacated:
             self._vacate(allocation)
 
@@ -120,6 +125,28 @@ class TermRooms:
         """Return the suitable rooms that are free for all meetings of the section."""
         return available_rooms(self.catalog, self._free_rooms(section), section.fit) & self._allowed_rooms(section)
 
+    def nearly_free_rooms(self, section: Section) -> Sequence[tuple[int, int]]:
+        """Return each number of taken dates, in ascending order, with the suitable rooms that have that many."""
+        hours = section.fit.times
+        if self.calendar is None or not may_have_taken_dates(section.fit, room_count=1):
+            return []
+        if hours not in self._nearly_free_cache:
+            taken = self._catalog_index.everywhere.rooms & ~self._usable(self._occupancy.free_at(hours))
+            meetings = meetings_by_weekly_time(hours, self.calendar) if taken else ()
+            self._nearly_free_cache[hours] = nearly_free_rooms(meetings, taken, self._free_for_meeting)
+        suitable = self.suitable_rooms(section)
+        by_count = enumerate(self._nearly_free_cache[hours])
+        return [(count, rooms & suitable) for count, rooms in by_count if count and rooms & suitable]
+
+    def _free_for_meeting(self, meeting: Times) -> int:
+        if meeting not in self._free_for_meeting_cache:
+            self._free_for_meeting_cache[meeting] = self._usable(self._occupancy.free_during(meeting, ()))
+        return self._free_for_meeting_cache[meeting]
+
+    def _usable(self, single_rooms: int) -> int:
+        """Add the joined rooms to a set that has all their parts."""
+        return available_rooms(self.catalog, single_rooms, ANY)
+
     def rank_rooms(self, section: Section, rooms: int) -> Sequence[int]:
         """Split `rooms` into groups, best first, as `best_fit` ranks them. Groups may be empty."""
         kinds = (rooms & self._catalog_index.labs, rooms & ~self._catalog_index.labs) if section.is_lab else (rooms,)
@@ -134,7 +161,21 @@ class TermRooms:
     def take(self, section: Section, room: int) -> None:
         """Occupy a free room during the section's meetings."""
         self._occupancy.take(self.catalog.bits[room], section.fit.times)
+        self._forget_free_rooms()
+
+    def take_nearly_free(self, section: Section, room: int) -> None:
+        """Occupy a room during those of the section's meetings for which it is free."""
+        assert self.calendar is not None
+        hours = section.fit.times
+        meetings = chain.from_iterable(meetings_by_weekly_time(hours, self.calendar))
+        free_spans = (meeting.spans[0] for meeting in meetings if self._free_for_meeting(meeting) >> room & 1)
+        self._occupancy.take_during(self.catalog.bits[room], Times.of_spans(merged_spans(free_spans)), hours)
+        self._forget_free_rooms()
+
+    def _forget_free_rooms(self) -> None:
         self._free_rooms_cache.clear()
+        self._nearly_free_cache.clear()
+        self._free_for_meeting_cache.clear()
 
     def _free_rooms(self, section: Section) -> int:
         times = section.fit.times

@@ -27,6 +27,7 @@ from projections.rooms.domain.limits import ID_MAX
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.name_matching import SimilarNameIndex
 from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.taken_dates import Substitute
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.event_encoding import event_of, with_attribution
 from projections.rooms.events import Reinstated, faculty_actor
@@ -118,7 +119,12 @@ class DryRun:
         return result
 
     def decide_request(
-        self, request: ImportedRequest, planned_room_id: str | None, term: str, over_capacity: bool = False
+        self,
+        request: ImportedRequest,
+        planned_room_id: str | None,
+        term: str,
+        over_capacity: bool = False,
+        elsewhere: tuple[Substitute, ...] = (),
     ) -> Decision:
         request = request.as_sent()
         reserve = Reserve(
@@ -135,13 +141,19 @@ class DryRun:
             planned_only=over_capacity,
             over_capacity=over_capacity,
             accept=True,
+            elsewhere=elsewhere,
         )
         return self._decide(reserve)
 
     def reserve(
-        self, request: ImportedRequest, planned_room_id: str | None, term: str, over_capacity: bool = False
+        self,
+        request: ImportedRequest,
+        planned_room_id: str | None,
+        term: str,
+        over_capacity: bool = False,
+        elsewhere: tuple[Substitute, ...] = (),
     ) -> Result:
-        decision = self.decide_request(request, planned_room_id, term, over_capacity)
+        decision = self.decide_request(request, planned_room_id, term, over_capacity, elsewhere)
         self._apply_decision(decision)
         if isinstance(decision.answer, Proposal):  # it was already pending
             decision = self._decide(Answer(request.transaction_id, request.faculty_id, accept=True))

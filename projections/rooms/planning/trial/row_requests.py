@@ -6,9 +6,10 @@ from collections.abc import Callable, Collection, Iterable, Sequence, Set
 from functools import partial
 from typing import TypeAlias
 
-from projections.rooms.commands import Change
+from projections.rooms.commands import ACCEPTED, Change
 from projections.rooms.domain.requested_dates import resolve_dates
-from projections.rooms.domain.requirements import Requirements, shown_program
+from projections.rooms.domain.requirements import DatedSpan, Requirements, shown_program
+from projections.rooms.domain.taken_dates import Substitute
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, requested_times
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.planning.imported_request import ImportedRequest
@@ -22,6 +23,12 @@ from projections.rooms.planning.solver.planner import Plan, Section
 from projections.rooms.planning.trial.dry_run import DryRun
 from projections.rooms.planning.trial.kept_rooms import is_suitable
 from projections.rooms.planning.trial.room_details import count_crowded
+from projections.rooms.planning.trial.taken_dates import (
+    best_nearly_free_room,
+    seek_substitutes,
+    substitutes_in,
+    taken_meetings,
+)
 from projections.rooms.state.term import Term
 
 RoomPlanner: TypeAlias = Callable[..., Plan]
@@ -34,6 +41,9 @@ class RequestTrial:
     Rows that keep their named rooms go first, because any other request could take those rooms. Then come the requests
     that cannot be planned, the plan's moves and sections, and last the spread rows, which can use any rooms.
 
+    With `books_around_dates`, a row may get a nearly free room. Its substitutes are sought after all requests, because
+    they could take dates from rooms that other classes need.
+
     `awaited_rooms` is as in `AppliedChanges`, and `over_capacity` as in `plan_rooms`.
     """
 
@@ -45,6 +55,7 @@ class RequestTrial:
         planner: RoomPlanner,
         awaited_rooms: dict[tuple[int, str], str],
         over_capacity: Collection[tuple[int, str, str]],
+        books_around_dates: bool = False,
     ) -> None:
         self._dry_run = dry_run
         self._term = term  # only its name, because the first request may open the term
@@ -52,6 +63,7 @@ class RequestTrial:
         self._planner = planner
         self._awaited_rooms = awaited_rooms
         self._over_capacity = over_capacity
+        self._books_around_dates = books_around_dates
 
     def run(self, preview: ListPreview) -> tuple[ListPreview, RowsByIndex]:
         """Return the preview with its plan and its order of sending, and the rows with their results."""
@@ -71,9 +83,62 @@ class RequestTrial:
             unplannable = sorted(new.difference(sections))
             self._reserve_rows(unplannable)
             preview = preview._replace(first=[*kept, *unplannable], planned=sorted(sent - new), last=spread)
-            return self._decide_with_plan(preview, sections), rows
-        self._reserve_rows([*sorted(sent), *spread])
-        return preview._replace(first=[*kept, *sorted(sent)], last=spread), rows
+            preview = self._decide_with_plan(preview, sections)
+        else:
+            first, postponed = self._decide_in_order(sorted(sent), new)
+            self._reserve_rows(spread)
+            preview = preview._replace(first=[*kept, *first], last=[*postponed, *spread])
+        return self._add_substitutes(preview), rows
+
+    def _decide_in_order(self, indexes: Sequence[int], new: Set[int]) -> tuple[list[int], list[int]]:
+        """Decide rows without a plan. Return those that keep their turn, and those that follow them.
+
+        A row that finds only nearly free rooms waits, so that it takes no room from a row that fits on every date.
+        """
+        first, postponed = [], []
+        for index in indexes:
+            if index in new and self._best_nearly_free_room(index):
+                postponed.append(index)
+            else:
+                first.append(index)
+                self._reserve_rows([index])
+        for index in postponed:
+            self._plan_room(index, self._best_nearly_free_room(index))
+            self._reserve_rows([index])
+        return first, postponed
+
+    def _best_nearly_free_room(self, index: int) -> str | None:
+        if not self._books_around_dates:
+            return None
+        return best_nearly_free_room(self._rows[index].wish, self._dry_run.term(self._term))
+
+    def _plan_room(self, index: int, room: str | None) -> None:
+        """Set a new row's planned room and, if that is only nearly free, the meetings that have none for now."""
+        row = self._rows[index]
+        taken = self._taken_meetings(row.wish, room) if room else ()
+        usual_room = room if room and taken else ""
+        self._rows[index] = row._replace(planned=room, elsewhere=tuple(map(Substitute, taken)), usual_room=usual_room)
+
+    def _taken_meetings(self, request: ImportedRequest, room: str) -> Sequence[DatedSpan]:
+        return taken_meetings(request, room, self._dry_run.term(self._term)) if self._books_around_dates else ()
+
+    def _add_substitutes(self, preview: ListPreview) -> ListPreview:
+        """Seek rooms for the meetings that are elsewhere, and return the preview with its final order of sending."""
+        rows, dry_run = self._rows, self._dry_run
+        indexes = [index for index, row in rows.items() if row.elsewhere and row.result.status == ACCEPTED]
+        seek_substitutes(dry_run, self._term, (rows[index].wish.key for index in indexes))
+        for index in indexes:
+            row = rows[index]
+            elsewhere = substitutes_in(dry_run.booking(*row.wish.key), (meeting for meeting, _ in row.elsewhere))
+            rows[index] = row._replace(elsewhere=elsewhere, result=dry_run.stored_result(row.request))
+        if not preview.moves:
+            return preview
+        # The moves may be what frees a substitute.
+        late = {index for index in preview.first if any(room for _, room in rows[index].elsewhere)}
+        return preview._replace(
+            first=[index for index in preview.first if index not in late],
+            planned=[*(index for index in preview.first if index in late), *preview.planned],
+        )
 
     def _keep_named_rooms(self, indexes: Iterable[int], over_capacity: Set[int]) -> list[int]:
         """Give each new section the room that its row names if it fits and is free, and return those sections."""
@@ -91,13 +156,19 @@ class RequestTrial:
             if not is_suitable(request.room, request, open_term):
                 is_lab = is_suitable(request.room, request._replace(classrooms=0, labs=1), open_term)
                 rows[index] = rows[index]._replace(is_room_unsuitable=True, is_room_a_lab=is_lab)
-            elif is_suitable(request.room, request, open_term, must_be_free=True):
+            elif self._may_have_room(request, request.room):
                 if is_over_capacity:  # the user chose this one room for everyone
                     rows[index] = rows[index]._replace(wish=rows[index].wish._replace(is_spread=False))
-                rows[index] = rows[index]._replace(planned=request.room, is_over_capacity=is_over_capacity)
+                rows[index] = rows[index]._replace(is_over_capacity=is_over_capacity)
+                self._plan_room(index, request.room)
                 self._reserve_rows([index])
                 kept_indexes.append(index)
         return sorted(kept_indexes, key=lambda index: rows[index].wish.faculty_id)
+
+    def _may_have_room(self, request: ImportedRequest, room: str) -> bool:
+        """Return whether a suitable room is free or nearly free."""
+        is_free = is_suitable(room, request, self._dry_run.term(self._term), must_be_free=True)
+        return is_free or bool(self._taken_meetings(request, room))
 
     def _plannable_rows(self, indexes: Iterable[int], calendar: TermCalendar | None) -> list[int]:
         plannable = []
@@ -111,14 +182,16 @@ class RequestTrial:
         """Plan and decide the sections, along with the preview's `planned` and `last` rows."""
         rows = self._rows
         # A section of an interrupted import keeps its planned room while that room is free.
-        resumed_indexes = [index for index in sections if self._is_planned_room_free(rows[index])]
-        self._reserve_rows(resumed_indexes)
+        resumed_indexes = [index for index in sections if self._keeps_planned_room(rows[index])]
+        for index in resumed_indexes:
+            self._plan_room(index, rows[index].planned)
+            self._reserve_rows([index])
         section_indexes = sorted(set(sections) - set(resumed_indexes))
         preview = preview._replace(first=[*preview.first, *resumed_indexes], sections=section_indexes)
         preview = self._plan(preview)
         assert preview.plan is not None
         for index, room in zip(section_indexes, preview.plan.rooms, strict=True):
-            rows[index] = rows[index]._replace(planned=room)
+            self._plan_room(index, room)
         planned_indexes = [index for index in section_indexes if rows[index].planned]
         # Planned rooms do not depend on the order, and one faculty's requests need not wait for each other.
         planned_indexes.sort(key=lambda index: rows[index].wish.faculty_id)
@@ -145,7 +218,9 @@ class RequestTrial:
         for index in indexes:
             row = rows[index]
             if not row.seq:
-                result = self._dry_run.reserve(row.request, row.planned, self._term, row.is_over_capacity)
+                result = self._dry_run.reserve(
+                    row.request, row.planned, self._term, row.is_over_capacity, row.elsewhere
+                )
                 rows[index] = row._replace(result=result)
             elif row.wish.key in self._dry_run.moved:  # the row is not sent, but the plan has moved its booking
                 rows[index] = row._replace(result=self._dry_run.stored_result(row.request))
@@ -168,7 +243,10 @@ class RequestTrial:
         named = {index: request.room for index, request in enumerate(requests) if request.keeps_room}
         kept = {(*row.wish.key, row.wish.room) for row in self._rows.values() if row.is_over_capacity}
         planner = partial(
-            self._planner, named_rooms=named | self._awaited_rooms, over_capacity={*kept, *self._over_capacity}
+            self._planner,
+            named_rooms=named | self._awaited_rooms,
+            over_capacity={*kept, *self._over_capacity},
+            uses_nearly_free_rooms=self._books_around_dates,
         )
         is_moving = preview.options.move and not preview.is_term_over
         plan = planner(state, open_term, sections, move=is_moving, since=self._dry_run.since)
@@ -187,10 +265,14 @@ class RequestTrial:
         may_move = not preview.is_term_over and any(allocation.hours for allocation in state.allocations(open_term))
         return preview._replace(plan=plan, moves=moves, may_move=may_move)
 
-    def _is_planned_room_free(self, row: PreviewRow) -> bool:
-        if row.planned is None or row.wish.fit is None:
+    def _keeps_planned_room(self, row: PreviewRow) -> bool:
+        """Return whether the room of an earlier plan is still free, or nearly free if it was no more than that."""
+        term = self._dry_run.term(self._term)
+        if row.planned is None or row.wish.fit is None or not is_suitable(row.planned, row.wish, term):
             return False
-        return is_suitable(row.planned, row.wish, self._dry_run.term(self._term), must_be_free=True)
+        if row.elsewhere:
+            return self._may_have_room(row.wish, row.planned)
+        return is_suitable(row.planned, row.wish, term, must_be_free=True)
 
 
 def _spread_rows_in_order(rows: RowsByIndex, indexes: Iterable[int]) -> list[int]:

@@ -201,7 +201,10 @@ class ImportView:
         displaced = [row for row in self._report.rows_losing_named_rooms if row.kind != RowKind.UNPLACED]
         preview_rows = enumerate(self._import_job.preview_rows or ())
         over_capacity = [self._report.rows[index] for index, row in preview_rows if row.is_over_capacity]
+        # A changed row shows its taken dates among the changes.
+        around_dates = [row for row in self._report.rows_with_taken_dates if row.kind == RowKind.NEW]
         return {
+            "taken_dates": self._build_row_group(around_dates, SHOWN_MAX),
             "displaced": self._fold_if_long(displaced, _DISPLACED_SHOWN_MAX),
             "over_capacity": self._build_row_group(over_capacity, SHOWN_MAX),
             "changes": self._build_row_group(changes, SHOWN_MAX),
@@ -209,7 +212,7 @@ class ImportView:
             "missing": self._build_missing_group(kept),
             "unclear": self._fold_if_long(rows[RowKind.UNCLEAR]),
             "unplaced": self._build_row_group(unplaced, SHOWN_MAX),
-            "new": self._fold_if_long(rows[RowKind.NEW]),
+            "new": self._fold_if_long([row for row in rows[RowKind.NEW] if not row.taken_dates]),
             "unchanged": self._build_row_group(rows[RowKind.UNCHANGED], 0),
         }
 
@@ -342,7 +345,7 @@ class ImportView:
         if self._import_job.refusal:
             yield self._describe_refused_moves(self._import_job.refusal)
             yield from (translate("imports.lost_room", name=name) for name in self._import_job.lost_names)
-        for (request, previewed, actual, _), cause in self._import_job.mismatches:
+        for (request, previewed, actual, *_), cause in self._import_job.mismatches:
             yield translate(
                 "wishes.other",
                 line=request.line,

@@ -1,0 +1,104 @@
+"""Internal: describe the rows whose rooms do not serve all their meetings, once the import has been tried."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from itertools import chain
+
+from projections.rooms.commands import DENIED
+from projections.rooms.decisions.room_users import RoomUser, users_by_room, users_in_other_terms
+from projections.rooms.decisions.scratch_occupancy import section_name
+from projections.rooms.domain.catalog import positions_in
+from projections.rooms.domain.date_scope import date_scope
+from projections.rooms.domain.effects import BookingState
+from projections.rooms.domain.periods import NEVER, Times, union
+from projections.rooms.domain.requested_dates import resolve_dates, span_on_date
+from projections.rooms.domain.term_calendar import InvalidDates, Occurrence
+from projections.rooms.domain.transaction_ids import request_id_of
+from projections.rooms.planning.preview_results import RowsByIndex, TakenDate
+from projections.rooms.planning.trial.dry_run import DryRun, requirements_to_send
+from projections.rooms.planning.trial.taken_dates import best_nearly_free_room
+from projections.rooms.state.term import Term
+
+
+def rows_with_partial_rooms(dry_run: DryRun, term: Term, rows: RowsByIndex) -> RowsByIndex:
+    """Return the rows that get `usual_room`, `unplaced` or `taken_dates`."""
+    if term.calendar is None:
+        return {}
+    users = _users_of_rooms(dry_run, term, {row.usual_room for row in rows.values()} - {""})
+    updated = {}
+    for index, row in rows.items():
+        is_booked = row.has_room and not row.is_refused and row.result.now is not None
+        if not is_booked or (row.wish.faculty_id, request_id_of(row.wish.transaction_id)) not in term.split:
+            continue
+        booking = dry_run.booking(*row.wish.key)
+        if not booking.requirements.hours:
+            continue
+        coming = _coming_meetings(dry_run, booking)
+        times_by_room = {room.id: times for room, times in booking.rooms_during(coming).items()}
+        row = row._replace(unplaced=booking.dated_times(coming - union(times_by_room.values())).occurrences())
+        if row.usual_room:
+            elsewhere = booking.dated_times(coming - times_by_room.get(row.usual_room, NEVER)).occurrences()
+            row = row._replace(taken_dates=_taken_dates(dry_run, booking, elsewhere, users[row.usual_room]))
+        elif times_by_room and sum(row.wish.room_counts) == 1 and not row.request.is_spread:
+            row = row._replace(usual_room=max(times_by_room, key=lambda room: times_by_room[room].slot_count))
+        updated[index] = row
+    return updated
+
+
+def rows_with_nearly_free_rooms(dry_run: DryRun, term: Term, rows: RowsByIndex) -> RowsByIndex:
+    """Return the rows that were denied earlier and are not tried again, although they would get a nearly free room."""
+    updated = {}
+    for index, row in rows.items():
+        if not (row.is_known and row.result.status == DENIED and row.wish.fit and row.conflict is None):
+            continue
+        try:
+            requirements = resolve_dates(
+                requirements_to_send(row.wish.fit, dry_run.since) or row.wish.fit, term.calendar
+            )
+        except InvalidDates:
+            continue
+        if room := best_nearly_free_room(row.wish._replace(fit=requirements), term):
+            updated[index] = row._replace(nearly_free_room=room)
+    return updated
+
+
+def _coming_meetings(dry_run: DryRun, booking: BookingState) -> Times:
+    """Return a booking's meetings that have not ended, however far back the import applies."""
+    calendar, now = booking.calendar, dry_run.now
+    assert calendar is not None
+    today = date_scope(calendar, str(now.day), since_minute=now.minute)
+    if now.day > calendar.last:
+        return NEVER
+    return booking.meetings & today.for_request(booking.requirements, calendar).times
+
+
+def _users_of_rooms(dry_run: DryRun, term: Term, room_ids: set[str]) -> Mapping[str, Sequence[RoomUser]]:
+    """Return the bookings and closures of each room, also in overlapping terms."""
+    catalog, calendar = term.catalog, term.calendar
+    assert calendar is not None
+    parts_by_id = {room: catalog.bits[catalog.ids.index(room)] for room in room_ids}
+    if not parts_by_id:
+        return {}
+    rooms = catalog.mask(map(catalog.ids.index, room_ids))
+    own = users_by_room(dry_run.state, term, calendar, rooms)
+    others = users_in_other_terms(dry_run.state, term, calendar, rooms=rooms)
+    users = {}
+    for room, parts in parts_by_id.items():
+        users[room] = [user for part in positions_in(parts) for user in chain(own.get(part, ()), others.get(part, ()))]
+    return users
+
+
+def _taken_dates(
+    dry_run: DryRun, booking: BookingState, meetings: Sequence[Occurrence], users: Sequence[RoomUser]
+) -> list[TakenDate]:
+    """Return those of the meetings for which a room has one of these users. Others were moved by hand."""
+    assert booking.calendar is not None
+    taken_dates = []
+    for meeting in meetings:
+        times = Times((span_on_date(*meeting, booking.calendar),))
+        if user := next((user for user in users if times.overlaps(user.times)), None):
+            occupant = section_name(dry_run.state, user.transaction) if user.transaction else ""
+            substitute = next((room.id for room in booking.rooms_during(times)), "")
+            taken_dates.append(TakenDate(meeting, substitute, occupant))
+    return taken_dates

@@ -1,0 +1,110 @@
+"""Internal: find the nearly free rooms of a row, and substitutes for the dates on which its room is taken."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from functools import partial
+from typing import Final
+
+from projections.rooms.commands import PlacementChange
+from projections.rooms.decisions.blocking_requests import suitable_rooms
+from projections.rooms.domain.catalog import positions_in
+from projections.rooms.domain.date_scope import date_scope
+from projections.rooms.domain.effects import BookingState
+from projections.rooms.domain.meeting_times import hours_from_spans
+from projections.rooms.domain.periods import NEVER, Times, union
+from projections.rooms.domain.requirements import ANY, DatedSpan
+from projections.rooms.domain.series import dated_span_of
+from projections.rooms.domain.taken_dates import (
+    Substitute,
+    may_have_taken_dates,
+    meetings_by_weekly_time,
+    nearly_free_rooms,
+    times_of_meetings,
+)
+from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.trial.dry_run import NO_CORRECTION, DryRun
+from projections.rooms.policies.best_fit import available_rooms, best_fit
+from projections.rooms.state.term import Term
+
+_BOOKINGS_PER_SEARCH: Final = 200
+"""Each correction copies the term's occupancy, and one that seeks rooms for too many dates is refused."""
+
+
+def may_be_booked_around_dates(request: ImportedRequest, term: Term) -> bool:
+    is_class = may_have_taken_dates(request.requirements, sum(request.room_counts)) and not request.is_spread
+    return is_class and term.calendar is not None
+
+
+def best_nearly_free_room(request: ImportedRequest, term: Term) -> str | None:
+    """Return the suitable room with the fewest taken dates, or None if a room is free or none is nearly free."""
+    if not may_be_booked_around_dates(request, term):
+        return None
+    assert term.calendar is not None
+    requirements, catalog = request.requirements, term.catalog
+    rooms = suitable_rooms(catalog, request.faculty_id, requirements, is_lab=bool(request.labs))
+    if rooms & available_rooms(catalog, term.free_at(requirements.times), ANY):
+        return None
+    meetings = meetings_by_weekly_time(requirements.times, term.calendar)
+    for level in nearly_free_rooms(meetings, rooms, partial(_rooms_free_for, term)):
+        parts = catalog.mask(positions_in(level))
+        if selection := best_fit(catalog, parts, request.classrooms, request.labs, False, requirements):
+            return catalog.ids[(*selection.classrooms, *selection.labs, *selection.mobile)[0]]
+    return None
+
+
+def taken_meetings(request: ImportedRequest, room_id: str, term: Term) -> list[DatedSpan]:
+    """Return the meetings of a new request for which a room is taken, or none unless the room is nearly free."""
+    if not may_be_booked_around_dates(request, term):
+        return []
+    assert term.calendar is not None
+    position = term.catalog.ids.index(room_id)
+    if not term.catalog.bits[position] & ~term.free_at(request.requirements.times):
+        return []
+    room = 1 << position
+    meetings = meetings_by_weekly_time(request.requirements.times, term.calendar)
+    free_during = partial(_rooms_free_for, term)
+    if not any(nearly_free_rooms(meetings, room, free_during)):
+        return []
+    taken = (meeting for dates in meetings for meeting in dates if not free_during(meeting) & room)
+    spans = sorted(dated_span_of(term.calendar.occurrences(meeting)[0]) for meeting in taken)
+    # With three meetings a day, each day could have a taken one. The primary reserves whole days first.
+    all_days = {meeting.day for dates in meetings for times in dates for meeting in term.calendar.occurrences(times)}
+    return spans if len({day for day, _, _ in spans}) < len(all_days) else []
+
+
+def _rooms_free_for(term: Term, meeting: Times) -> int:
+    return available_rooms(term.catalog, term.free_at(hours_from_spans(meeting.spans, skips_breaks=False)), ANY)
+
+
+def unplaced_times(booking: BookingState, since: str) -> Times:
+    """Return a booking's meetings from `since` on that have no room."""
+    coming = booking.meetings & date_scope(booking.calendar, since).times
+    return coming - union(booking.rooms_during(coming).values()) if coming else NEVER
+
+
+def seek_substitutes(dry_run: DryRun, term: str, keys: Iterable[tuple[int, str]]) -> None:
+    """Let the primary's search give rooms to the coming meetings of these bookings that have none."""
+    bookings = [dry_run.booking(*key) for key in keys]
+    waiting = [booking for booking in bookings if unplaced_times(booking, dry_run.since)]
+    waiting.sort(key=lambda booking: -booking.requirements.seats)  # large classes have the least choice
+    for start in range(0, len(waiting), _BOOKINGS_PER_SEARCH):
+        _seek_together(dry_run, term, waiting[start : start + _BOOKINGS_PER_SEARCH])
+
+
+def _seek_together(dry_run: DryRun, term: str, bookings: Sequence[BookingState]) -> None:
+    changes = tuple(PlacementChange(booking.faculty_id, booking.transaction_id, "", None) for booking in bookings)
+    refusal = dry_run.apply(term, NO_CORRECTION._replace(changes=changes, allow_unplaced=True))
+    if refusal is not None and (middle := len(bookings) // 2):
+        _seek_together(dry_run, term, bookings[:middle])
+        _seek_together(dry_run, term, bookings[middle:])
+
+
+def substitutes_in(booking: BookingState, meetings: Iterable[DatedSpan]) -> tuple[Substitute, ...]:
+    """Return these meetings of a booking with the rooms that they have."""
+    assert booking.calendar is not None
+    substitutes = []
+    for meeting in meetings:
+        rooms = booking.rooms_during(times_of_meetings([meeting], booking.calendar))
+        substitutes.append(Substitute(meeting, next((room.id for room in rooms), "")))
+    return tuple(substitutes)
