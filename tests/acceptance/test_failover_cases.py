@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from aulario import connect
 from ops.cluster.status_polling import fetch_status
 from tests.process.running_cluster import WITHIN_S, RunningCluster, aulario, metrics, spawn, wait_for
 from tests.process.verdict import Journal, events_of
@@ -129,3 +130,35 @@ def test_import_gets_the_previewed_rooms_despite_a_failover(healed: RunningClust
     expected_rooms = list(enumerate(["A-1", "PC-1"] * len(times), start=2))
     assert [(result["line"], *result["aulas"]) for result in results] == expected_rooms
     assert len({result["recibo"]["epoch"] for result in results}) > 1, "the primary was killed too late"
+
+
+def test_import_around_a_closure_loses_nothing_in_a_failover(healed: RunningCluster, term: str, tmp_path: Path) -> None:
+    """Each class is three events, of which a new primary must have all or none."""
+    rooms_file, path = tmp_path / "rooms.csv", tmp_path / "sections.csv"
+    rooms_file.write_text("room,seats\nHall,90\nSpare,90\n")
+    closure = "--term", term, "--from", "2037-09-14", "--until", "2037-09-20", "--reason", "repairs"
+    for words in (
+        ("term", "open", term, "--rooms", rooms_file, "--yes"),
+        ("term", "dates", term, "2037-08-31", "2037-10-11"),
+        ("room", "close", "Hall", *closure),
+    ):
+        assert aulario(*words, "--dir", healed.directory).returncode == 0
+    slots = itertools.product(("Mo", "Tu", "We", "Th", "Fr", "Sa", "Su"), range(7, 22), range(0, 60, 10))
+    times = [f"{day} {hour:02}:{minute:02}-{hour:02}:{minute + 5:02}" for day, hour, minute in slots]
+    path.write_text(
+        "course,group,seats,schedule,room\n" + "".join(f"Course,{n},80,{t},Hall\n" for n, t in enumerate(times))
+    )
+    primary = healed.active()
+    command = "import", path, "--faculty", 2, "--term", term, "--dir", healed.directory, "--keep-rooms", "--yes"
+    with spawn(*command, "-o", "json", stderr=tmp_path / "stderr") as process:
+        wait_for(lambda: fetch_status(primary["http"])["commit"] > primary["commit"] + 10, "the first sections")
+        healed.kill(primary["pid"])
+        stdout, _ = process.communicate(timeout=4 * WITHIN_S)
+    results = [json.loads(line) for line in stdout.splitlines()]
+    assert process.returncode == 0, (tmp_path / "stderr").read_text()
+    assert [result["rooms"] for result in results] == [["Hall", "Spare"]] * len(times)
+    assert len({result["recibo"]["epoch"] for result in results}) > 1, "the primary was killed too late"
+    with connect(healed.directory) as client:
+        bookings = client.bookings(term=term)
+    rooms = [[meeting.room for meeting in booking.meetings] for booking in bookings]
+    assert rooms == [["Hall", "Hall", "Spare", "Hall", "Hall", "Hall"]] * len(times)

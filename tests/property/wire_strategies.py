@@ -37,6 +37,7 @@ from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.periods import ALL_WEEKS, Period
 from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.taken_dates import Substitute
 from tests.unit.rooms.directory.people import PEOPLE_CHANGES
 from tests.unit.rooms.directory.sample_changes import ANSWERS, CHANGES, DEFERRING, FINISHED, STARTED
 from tests.unit.rooms.histories import LABELLED
@@ -71,6 +72,7 @@ dated_spans = st.lists(st.tuples(dates, st.sampled_from([0, 480]), st.sampled_fr
     tuple
 )
 schedules = st.lists(st.tuples(st.just(96), st.integers(97, 288), st.integers(1, ALL_WEEKS)), max_size=3).map(tuple)
+substitutes = st.builds(lambda meetings, room: tuple(Substitute(each, room) for each in meetings), dated_spans, texts)
 cancelled_days = st.lists(dates, max_size=3).map(tuple)
 earlier_seats = st.lists(st.tuples(dates, st.integers(0, 10_000)), max_size=3).map(tuple)
 named_texts = st.dictionaries(st.sampled_from(["title", "año"]), st.text('a,é"\\', max_size=210), max_size=2).map(
@@ -132,6 +134,7 @@ reserves = st.builds(
     by_name=flags,
     over_capacity=flags,
     also_planned=st.lists(names, max_size=2).map(tuple),
+    elsewhere=substitutes,
 )
 answers = st.builds(Answer, names, st.none() | ids, st.booleans(), attributions, texts)
 periods = st.builds(Period, hours, weeks).filter(any)
@@ -278,4 +281,5 @@ program_requests = st.builds(
     attribution=attributions,
     over_capacity=st.just(False),  # not a field of the message
     also_planned=st.lists(names, max_size=2).map(tuple),
+    elsewhere=substitutes,
 )

@@ -12,9 +12,13 @@ from uuid import UUID
 from projections.rooms import commands
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, PlacementChange, Reserve, RoomPeriod
 from projections.rooms.domain.catalog import OwningFaculty, Room
+from projections.rooms.domain.meeting_times import is_weekly, spans_of
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import Period
+from projections.rooms.domain.requested_dates import listed_dates, resolve_dates
 from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
+from projections.rooms.domain.taken_dates import Substitute
+from projections.rooms.domain.term_calendar import InvalidDates
 from projections.rooms.domain.term_rules import EVERYONE, OPEN_TO, REQUESTER_ROLE
 from projections.rooms.events import faculty_actor
 from tests.property.bookings.campus import to_hours, to_weeks
@@ -27,6 +31,7 @@ WEIGHTS = {
     "restore_class": 2, "close_ruled_room": 2, "release_class": 4, "reinstate_class": 5, "dismiss_class": 2,
     "relist_ruled_term": 1, "propose_class": 3, "raise_ruled_alert": 0.5, "book_whole_days": 3,
     "ask_without_approval": 4, "assign_instructors": 4, "overbook_undated_term": 10, "reopen_ruled_rooms": 2,
+    "book_around_dates": 4,
 }  # fmt: skip
 FIRST_MONDAY = date(2031, 3, 3)
 WEEKS = 6
@@ -103,6 +108,18 @@ class RuledOperations(RandomCommands):
 
     def book_class(self):
         return self._class_request(self._pick(self._terms()))
+
+    def book_around_dates(self):
+        term = self._dated_term()
+        request, rooms = self._class_request(term), [room.id for room in self._rooms(term)]
+        fit = request.fit._replace(seats=self._choice([0, 10]), needs=(), hours=self._hours(), weeks=0, dates=())
+        try:
+            times = resolve_dates(fit, self._campus.calendar(term)).times
+        except InvalidDates:
+            raise NotApplicable from None
+        meetings = listed_dates(self._campus.calendar(term), spans_of(times), is_weekly(times))
+        elsewhere = tuple(Substitute(meeting, self._choice(["", *rooms])) for meeting in self._some(meetings))
+        return request._replace(**_one_room(self._choice(self._rooms(term))), fit=fit, elsewhere=elsewhere)
 
     def _class_request(self, term):
         faculty_id = self._choice(FACULTIES)

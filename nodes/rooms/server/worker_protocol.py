@@ -41,6 +41,7 @@ from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.catalog import OwningFaculty, Room
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.taken_dates import Substitute
 
 READY: Final = "ready"
 DECODE: Final = "decode"
@@ -67,6 +68,7 @@ _REBUILD_FIELD: Final[dict[str, Callable[[Any], Any]]] = {
     "changes": lambda changes: tuple(PlacementChange(*change).as_simple_change() for change in changes),
     "closures": lambda closures: tuple(starmap(RoomPeriod, closures)),
     "days": lambda values: Days(*values),
+    "elsewhere": lambda substitutes: tuple(starmap(Substitute, substitutes)),
     "fit": Requirements.from_stored,
     "reason": lambda values: DetailedReason.of(*values),
     "receipt": lambda values: Receipt(*values),

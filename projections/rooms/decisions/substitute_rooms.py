@@ -49,14 +49,14 @@ def bad_elsewhere_reason(command: Reserve, calendar: TermCalendar | None) -> str
         return f"{field} needs a request for one planned room (prevista) with meeting times (horario)"
     if calendar is None:
         return f"{field} names dates, but the term has none yet; set the term's dates first"
-    meetings = set(_meetings_of(requirements, calendar))
-    named = set[DatedSpan]()
+    meetings = _meetings_of(requirements, calendar)
+    named: list[DatedSpan] = []
     for meeting, _ in command.elsewhere:
         if meeting not in meetings:
             return f"{field} names {dated_span_text(meeting)}, which is no meeting of the request; list only its own"
         if meeting in named:
             return f"{field} names {dated_span_text(meeting)} twice; list each meeting once"
-        named.add(meeting)
+        named.append(meeting)
     if _days_of(named) == _days_of(meetings):
         return f"{field} names a meeting on every date of the request; plan a room that is free on some of them"
     return None

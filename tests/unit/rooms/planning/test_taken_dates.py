@@ -1,0 +1,194 @@
+"""A class keeps a room that a talk or a closure takes on a few of its dates."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from projections.rooms.audit.checker import check_rooms
+from projections.rooms.decisions import reserve
+from tests.laws.campus import run_command
+from tests.unit.rooms.planning.office import HEADER, WEEKS, dated, day, ranged
+
+CHEMISTRY = ranged("Chemistry", "Tu Th 10-12", students=80)
+OPEN_DAY = day(4, "Tu")
+
+
+def book(office, room, date, hours="9-17", name="Open day"):
+    office.run("request", "--faculty", 1, name, 1, 0, "--need", room, "--when", f"{date} {hours}", "--new")
+
+
+def close(office, room, weeks):
+    dates = "--from", day(weeks[0]), "--until", day(weeks[-1], "Fr")
+    office.run("room", "close", room, *dates, "--move", "--allow-unplaced", "--reason", "repairs", "--yes")
+
+
+def run_import(rows, *options):
+    Path("list.csv").write_text(HEADER + rows)
+    return run_command("import", "list.csv", "--faculty", 1, "--yes", *options)
+
+
+def elsewhere(office, course, room):
+    """Return the rooms of the meetings that are not in this one."""
+    assert check_rooms(office.campus.driver.batches) == []
+    return {each.day: " ".join(each.rooms) for each in office.meetings(course) if each.rooms != (room,)}
+
+
+@pytest.mark.parametrize("options", [(), ("--in-order",), ("--ignore-order",), ("--move",)])
+@pytest.mark.parametrize("write", [ranged, dated])
+def test_class_gets_its_room_except_on_the_taken_date(office, write, options):
+    book(office, "Large", OPEN_DAY)
+    office.send(write("Chemistry", "Tu Th 10-12", students=80), *options)
+    [row] = office.results
+    assert (row["status"], row["change"], row["rooms"]) == ("ACCEPTED", "new", ["Large"])
+    assert row["unplaced"] == [f"{OPEN_DAY} 10:00-12:00"]
+    assert row["notes"] == ["Large, except September 25 (Open day): no room"]
+    assert len(office.meetings("Chemistry")) == 20
+    assert elsewhere(office, "Chemistry", "Large") == {OPEN_DAY: ""}
+    assert office.rooms("Open day", OPEN_DAY) == ["Large"]
+
+
+def test_only_the_run_that_leaves_a_meeting_without_a_room_fails(office):
+    book(office, "Large", OPEN_DAY)
+    rows = CHEMISTRY + ranged("Latin", "Tu 10-12")
+    assert run_import(rows, "--dry-run").status == 1
+    first = run_import(rows)
+    assert first.status == 1
+    assert "1 of 2 sections gets a room. One section needs another room on some dates." in first.stdout
+    assert "line 2: Chemistry 1: Large, except September 25 (Open day): no room" in first.stdout
+    repeated = run_import(rows, "-o", "json")
+    assert repeated.status == 0
+    assert [(row["notes"], row.get("unplaced")) for row in repeated.rows] == [
+        ([], [f"{OPEN_DAY} 10:00-12:00"]),
+        ([], None),
+    ]
+
+
+def test_named_room_is_kept_with_a_substitute_during_its_closure(office):
+    close(office, "Medium", [4, 5])
+    outcome = run_import(ranged("Art", "Mo 8-10", room="Medium"), "--keep-rooms", "-o", "json")
+    [row] = outcome.rows
+    assert (outcome.status, row["rooms"], "unplaced" in row) == (0, ["Medium", "Small"], False)
+    assert row["notes"] == ["Medium, except September 24 and October 1 (closed): Small"]
+    assert elsewhere(office, "Art", "Medium") == {day(4): "Small", day(5): "Small"}
+
+
+@pytest.mark.parametrize(("taken_count", "status"), [(3, "ACCEPTED"), (4, "DENIED")])
+def test_room_may_be_taken_on_a_third_of_the_dates_of_each_weekly_time(office, taken_count, status):
+    for week in WEEKS[:taken_count]:
+        book(office, "Large", day(week, "Tu"))
+    office.send(CHEMISTRY)
+    assert office.results[0]["status"] == status
+
+
+def test_free_room_is_preferred_to_a_smaller_one_that_is_nearly_free(office):
+    book(office, "Small", OPEN_DAY)
+    book(office, "Large", OPEN_DAY)
+    office.send(ranged("Latin", "Tu 10-12") + CHEMISTRY)
+    assert elsewhere(office, "Latin", "Medium") == {}
+    assert elsewhere(office, "Chemistry", "Large") == {OPEN_DAY: ""}
+
+
+def test_room_with_fewer_taken_dates_is_preferred(office):
+    close(office, "Medium", [4, 5])
+    book(office, "Large", day(8, "Tu"))
+    office.send(ranged("Physics", "Tu 10-12", students=45))
+    assert elsewhere(office, "Physics", "Large") == {day(8, "Tu"): "Medium"}
+
+
+def test_placed_section_gives_up_a_date_so_that_another_gets_a_room(office):
+    book(office, "Medium", OPEN_DAY)
+    office.send(ranged("Physics", "Tu 10-12", students=45) + CHEMISTRY)
+    assert elsewhere(office, "Chemistry", "Large") == {}
+    assert elsewhere(office, "Physics", "Medium") == {OPEN_DAY: ""}
+
+
+def test_substitute_takes_no_room_from_a_later_row(office):
+    book(office, "Medium", OPEN_DAY)
+    office.send(ranged("Physics", "Tu 10-12", students=45, room="Medium") + CHEMISTRY, "--keep-rooms")
+    assert elsewhere(office, "Chemistry", "Large") == {}
+    assert elsewhere(office, "Physics", "Medium") == {OPEN_DAY: ""}
+
+
+def test_substitute_may_be_a_room_that_a_move_frees(office):
+    office.send(ranged("Art", "Tu 10-12", room="Large") + ranged("Dance", "Th 10-12", room="Large"), "--keep-rooms")
+    book(office, "Medium", OPEN_DAY)
+    rows = ranged("Physics", "Tu 10-11", students=45, room="Medium") + ranged("Biology", "Tu 11-12", students=80)
+    outcome = run_import(rows, "--keep-rooms", "--move", "--list", "late")
+    assert outcome.status == 0, outcome
+    assert elsewhere(office, "Physics", "Medium") == {OPEN_DAY: "Large"}
+
+
+def test_exam_needs_its_room_on_every_date(office):
+    book(office, "Large", OPEN_DAY)
+    office.send(dated("Chemistry", "Tu 10-12", [3, 4, 5], students=80))
+    assert office.results[0]["status"] == "DENIED"
+
+
+def test_single_request_is_still_denied(office):
+    book(office, "Large", OPEN_DAY)
+    outcome = run_command("request", "--faculty", 1, "Chemistry", 1, 0, "--seats", 80, "--when", "Tu Th 10-12")
+    assert outcome.status == 1 and "DENIED" in outcome.stdout
+
+
+def test_meeting_that_has_ended_is_not_reported(office):
+    book(office, "Large", OPEN_DAY)
+    office.campus.connect(f"{OPEN_DAY} 15:00")
+    outcome = run_import(CHEMISTRY, "-o", "json")
+    assert (outcome.status, outcome.rows[0]["notes"], "unplaced" in outcome.rows[0]) == (0, [], False)
+
+
+def test_undo_releases_the_whole_class(office):
+    book(office, "Medium", OPEN_DAY)
+    office.send(ranged("Physics", "Tu 10-12", students=45, room="Medium"), "--keep-rooms")
+    assert office.rooms("Physics", OPEN_DAY) == ["Large"]
+    office.run("undo-import", "--yes")
+    assert office.meetings("Physics") == []
+    assert office.rooms("Open day", OPEN_DAY) == ["Medium"]
+
+
+@pytest.fixture
+def older_primary(monkeypatch):
+    """Let the primary ignore `elsewhere`, as release 0.10.0 does. The preview's dry run has no attribution."""
+    decide = reserve.decide_reserve
+
+    def decide_without_field(state, settings, command, *arguments):
+        is_sent = command.attribution is not None
+        return decide(state, settings, command._replace(elsewhere=()) if is_sent else command, *arguments)
+
+    monkeypatch.setattr(reserve, "decide_reserve", decide_without_field)
+    return monkeypatch.undo
+
+
+def test_import_reports_what_an_older_primary_booked_and_how_to_try_again(office, older_primary):
+    book(office, "Large", OPEN_DAY)
+    book(office, "Medium", day(4))
+    rows = CHEMISTRY + ranged("Art", "Mo 10-12", room="Medium")
+    outcome = run_import(rows, "--keep-rooms", "-o", "json")
+    results = [(row["status"], row["rooms"], "unplaced" in row) for row in outcome.rows]
+    assert results == [("DENIED", [], False), ("ACCEPTED", ["Small"], False)]
+    assert "an older faculty or server cannot book around the others" in " ".join(outcome.stderr.split())
+    assert elsewhere(office, "Art", "Small") == {}
+
+    older_primary()
+    office.send(rows, "--keep-rooms")
+    assert office.results[0]["status"] == "DENIED"
+    assert office.results[0]["notes"][0].startswith(
+        "Large is free on most of its dates; to book it, import with --again"
+    )
+    office.send(rows, "--keep-rooms", "--again")
+    assert elsewhere(office, "Chemistry", "Large") == {OPEN_DAY: ""}
+
+
+def test_result_names_a_meeting_whose_substitute_was_taken_after_the_preview(office, monkeypatch):
+    close(office, "Medium", [4, 5])
+
+    def take_substitute(_question, _assume_yes):
+        book(office, "Large", day(5), name="Late talk")
+
+    monkeypatch.setattr("ops.commands.rooms.imports.request_file.ask_confirmation", take_substitute)
+    outcome = run_import(ranged("Physics", "Mo 10-12", students=45, room="Medium"), "--keep-rooms", "-o", "json")
+    assert elsewhere(office, "Physics", "Medium") == {day(4): "Large", day(5): ""}
+    assert (outcome.status, outcome.rows[0]["unplaced"]) == (1, [f"{day(5)} 10:00-12:00"])
+    assert outcome.rows[0]["notes"] == ["Medium, except September 24 (closed): Large; October 1 (closed): no room"]
