@@ -16,6 +16,7 @@ from ops.errors import OperationError
 from ops.lists.requests import RequestImport
 from ops.services.bookings.new_requests import default_start_date
 from ops.services.imports.bulk_submit import BulkSubmission
+from ops.services.imports.continuation import export_digest, import_digest
 from ops.services.imports.import_preview import (
     PlanningProgress,
     preview_import,
@@ -39,6 +40,7 @@ from projections.rooms.domain.limits import Quotas
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.import_options import ListContext
 from projections.rooms.planning.preview import ImportedRequest, ImportOptions, ListPreview, PreviewRow
+from projections.rooms.planning.term_bookings import ImportHistory
 
 _TERM_REFUSALS: Final = (UNKNOWN_TERM, TERM_CLOSED, RULE_VIOLATION)
 
@@ -251,6 +253,7 @@ class ListImport:
             releasable=self._releasable_ids,
             exported=self.parsed_file.exported,
             roomless_sections=self.parsed_file.roomless_sections,
+            continued_id=self._continued_id(history, options) if history.unseated else "",
         )
 
         def preview_on(state: Fold) -> Iterator[PlanningProgress | ListPreview]:
@@ -262,6 +265,21 @@ class ListImport:
                 self.show_planning(item)
         assert isinstance(item, ListPreview), "the last item is the preview"
         return item
+
+    def _continued_id(self, history: ImportHistory, options: ImportOptions) -> str:
+        """Return the id under which a part of this import was sent, if any."""
+        if self.submission is not None and self.submission.import_id:
+            return self.submission.import_id
+        # The digest covers `is_past_locked`, which only the preview will derive from the term's rules.
+        for is_past_locked in (False, True):
+            sent_options = options._replace(is_past_locked=is_past_locked)
+            if self.parsed_file.exported is None:
+                digest = import_digest(self.parsed_file.requests, sent_options)
+            else:
+                digest = export_digest(self.parsed_file.file_sha256, sent_options)
+            if digest in history.continuable:
+                return history.continuable[digest]
+        return ""
 
     def _changeable_faculties(self) -> frozenset[int] | None:
         """Return the faculties whose cross-listed classes another faculty's rows may change, or None for all."""

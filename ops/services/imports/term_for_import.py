@@ -16,6 +16,7 @@ from ops.config.time_zone import configured_zone, current_moment
 from ops.lists.list_options import BookedPart, ListedBooking, TermDetails
 from ops.services.imports.continuation import continuable_imports
 from ops.services.imports.room_history import is_by_import, read_room_sources
+from ops.services.imports.unseated_meetings import read_unseated_meetings
 from ops.services.outside_accounts import university_domains
 from ops.text.reasons import HOURS_CHANGED, IMPORT_UNDONE, ROW_CHANGED, ROW_MISSING
 from projections.rooms.commands import Reserve
@@ -231,8 +232,19 @@ def read_import_history(history: RequestHistory | None, term: str) -> ImportHist
         for room in booking.proposed_room_ids
     }
     cancelled_dates = {booking.answered_seq: _cancelled_dates(booking) for booking in history.revised_bookings(term)}
+    unseated = read_unseated_meetings(history, term, set(continuable.values()))
     return ImportHistory(
-        withdrawn, dismissed, amended, denials, moved, undone, continuable, over_capacity, room_sources, cancelled_dates
+        withdrawn,
+        dismissed,
+        amended,
+        denials,
+        moved,
+        undone,
+        continuable,
+        over_capacity,
+        room_sources,
+        cancelled_dates,
+        unseated,
     )
 
 

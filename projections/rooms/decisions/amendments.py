@@ -16,6 +16,7 @@ from projections.rooms.domain.instructors import amend_instructors, carry_instru
 from projections.rooms.domain.limits import DATES_MAX, WEEKS_MAX
 from projections.rooms.domain.meeting_times import Hours, spans_of, week_mask
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
+from projections.rooms.domain.predecessors import UNTIMED_FIELDS, only_times
 from projections.rooms.domain.requested_dates import (
     all_day_times,
     day_in_term,
@@ -28,7 +29,7 @@ from projections.rooms.domain.requested_dates import (
     week_numbering_calendar,
     without_meetings,
 )
-from projections.rooms.domain.requirements import ANY, DatedSpan, Requirements
+from projections.rooms.domain.requirements import DatedSpan, Requirements
 from projections.rooms.domain.series import Series, dated_span_of, occurrence_of, whole_days_within
 from projections.rooms.domain.series_requirements import with_series, without_dates
 from projections.rooms.domain.term_calendar import (
@@ -44,12 +45,6 @@ from projections.rooms.domain.term_calendar import (
 
 _SERIES_FIELDS: Final = ("hours", "weeks", "first", "last")
 _EXACT_FIELDS: Final = frozenset(("schedule", "since", "term_start", "cancelled", "earlier_seats", "series"))
-_UNTIMED_FIELDS: Final = (
-    "seats", "earlier_seats", "needs", "wishes", "group", "also", "details", "origin", "name", "accounts",
-    "assignments",
-)  # fmt: skip
-"""The fields of `Requirements` that do not affect a change of meetings."""
-_UNTIMED_DEFAULTS: Final = {name: getattr(ANY, name) for name in _UNTIMED_FIELDS}
 _NEVER_ENDS: Final = "9999-12-31"
 
 
@@ -80,10 +75,10 @@ def apply_amendment_or_cancel(
         old = amend_instructors(old, amendment.accounts, amendment.assignments, scope, calendar)
     new = old
     if any(edits) or "skips_breaks" in values:
-        untimed_values: dict[str, Any] = dict.fromkeys(name for name in values if name in _UNTIMED_FIELDS)
+        untimed_values: dict[str, Any] = dict.fromkeys(name for name in values if name in UNTIMED_FIELDS)
         edit = amendment._replace(faculty_id=0, transaction_id="", **untimed_values)
-        new = _with_changed_meetings(old._replace(**_UNTIMED_DEFAULTS), edit, scope, calendar)
-        new = new._replace(**{name: getattr(old, name) for name in _UNTIMED_FIELDS})
+        new = _with_changed_meetings(only_times(old), edit, scope, calendar)
+        new = new._replace(**{name: getattr(old, name) for name in UNTIMED_FIELDS})
         if old.assignments:
             new = carry_instructors(old, new, calendar)
         if old.earlier_seats:

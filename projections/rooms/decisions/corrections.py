@@ -49,6 +49,7 @@ from projections.rooms.decisions.scratch_occupancy import FreeRooms as FreeRooms
 from projections.rooms.decisions.scratch_occupancy import describe_occupant, program_or_title, section_name
 from projections.rooms.domain.catalog import Catalog, positions_in
 from projections.rooms.domain.dated_times import DatedTimes
+from projections.rooms.domain.enrollments import meetings_by_enrollment
 from projections.rooms.domain.limits import CHANGES_MAX
 from projections.rooms.domain.meeting_times import Hours, hour_texts, week_texts
 from projections.rooms.domain.periods import ALWAYS, NEVER, Period, Times
@@ -315,25 +316,32 @@ class _CorrectionAttempt:
             lacks_feature = section.rooms_without_new_features(self._catalog) >> room & 1
             if not exact and lacks_feature and free_rooms.effective_times(move.times, section.fit.times):
                 free_rooms.vacate_during(self._catalog.bits[room], move.times, section.fit.times)
-                self._requested_changes.add(Step(section, move, is_open=True))
+                self._seek_rooms(section, move)
                 continue
             is_too_small = self._catalog.rooms[room].seats < section.seats_during(move.times)
             if not exact and is_too_small and self._needs_larger_room(free_rooms, section, move):
                 self._requested_changes.add(Step(section, move, is_open=True, is_optional=True))
         if section.is_rescheduled and not exact:
-            for old_room, times, as_lab in missing_rooms(free_rooms, section):
-                preferred_room = (
-                    old_room if old_room is not None and self._requested_changes.may_take(section, old_room) else None
-                )
-                self._requested_changes.add(
-                    Step(section, Move(None, None, times, as_lab), is_open=True, preferred=preferred_room)
-                )
+            for missing in missing_rooms(free_rooms, section):
+                preferred = missing.preferred
+                if preferred is not None and not self._requested_changes.may_take(section, preferred):
+                    preferred = None
+                move = Move(None, None, missing.times, missing.as_lab)
+                self._seek_rooms(section, move, preferred, is_optional=missing.is_optional)
         has_new_size = section.sets_seats or section.fit.headcount != section.stored.fit.headcount
         if section.counts_seats and not exact and (has_new_size or section.is_rescheduled):
             move = Move(None, None, Times.of(section.fit.times) - section.untouched_meetings)
             if not has_new_size:  # cancelling one meeting is no reason to move the others
                 move = move._replace(times=move.times - unchanged_meetings(section.stored.hours, section.fit.times))
             self._requested_changes.add(Step(section, move, is_open=True, is_optional=True, is_for_seats=True))
+
+    def _seek_rooms(
+        self, section: AffectedAllocation, move: Move, preferred: int | None = None, *, is_optional: bool = False
+    ) -> None:
+        """Add a step for each enrollment, so that a few large meetings do not take a large room for all."""
+        for times in meetings_by_enrollment(section.fit, move.times, section.calendar).values():
+            part = move._replace(times=times)
+            self._requested_changes.add(Step(section, part, is_open=True, preferred=preferred, is_optional=is_optional))
 
     def _needs_larger_room(self, free_rooms: FreeRooms, section: AffectedAllocation, move: Move) -> bool:
         """Return whether an amendment is a reason to leave a room that is too small. New details are not."""
@@ -349,7 +357,7 @@ class _CorrectionAttempt:
             self._newly_used_times(free_rooms, section, room, times)
         )
         if not self._command.exact and (is_forbidden or self._catalog.bits[room] & ~free_mask):
-            self._requested_changes.add(Step(section, move, is_open=True, preferred=None if is_forbidden else room))
+            self._seek_rooms(section, move, None if is_forbidden else room)
             return False
         if is_forbidden:
             self._requested_changes.check_allowed(section, room)

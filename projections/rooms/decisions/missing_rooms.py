@@ -2,29 +2,34 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Iterator
 from typing import NamedTuple
 
 from projections.rooms.decisions.requested_changes import AffectedAllocation
 from projections.rooms.decisions.scratch_occupancy import FreeRooms
-from projections.rooms.domain.meeting_times import SLOTS_A_DAY, Hours, Span, spans_of
-from projections.rooms.domain.periods import NEVER, Times, union
-from projections.rooms.domain.placements import Placement, times_by_overlap_count, unchanged_meetings, whole_meetings
-from projections.rooms.domain.requested_dates import spans_outside
+from projections.rooms.domain.meeting_times import spans_of
+from projections.rooms.domain.periods import Times, union
+from projections.rooms.domain.placements import times_by_overlap_count, unchanged_meetings, whole_meetings
+from projections.rooms.domain.predecessors import Predecessors, begins_in, find_predecessors
+from projections.rooms.domain.requested_dates import merged_spans, spans_outside
+from projections.rooms.domain.tuple_compatibility import added_fields
 
 
+@added_fields("is_optional")
 class MissingRoom(NamedTuple):
+    """`is_optional` means that the meetings lacked this room before, so the change succeeds without it."""
+
     preferred: int | None
     times: Times
     as_lab: bool
+    is_optional: bool = False
 
 
 def missing_rooms(scratch: FreeRooms, section: AffectedAllocation) -> Iterator[MissingRoom]:
     """Yield each room that a section lacks for its new meetings.
 
-    Rooms that served all its old meetings already serve the new ones. A new meeting that replaces an old one on the
-    same date inherits that meeting's other rooms, or its lack of them, so that exceptions for single dates survive.
+    Rooms that served all its old meetings already serve the new ones. Otherwise a new meeting prefers the rooms of the
+    meeting that it continues, so that exceptions for single dates survive, or else the section's usual rooms.
     """
     stored_request, old_hours, new_hours = section.stored, section.stored.hours, section.fit.times
     old_times = Times.of(old_hours)
@@ -41,35 +46,46 @@ def missing_rooms(scratch: FreeRooms, section: AffectedAllocation) -> Iterator[M
                 yield MissingRoom(room if section.headcount else None, times, room not in stored_request.classrooms)
         return
     partial = [placement for placement in section.original if placement.times != old_times]
-    needed_times = defaultdict[Placement, Times](Times)
-    inheriting = NEVER
-    for new_meeting, old_meeting in (
-        _pair_with_old_meetings(old_hours, new_hours) if stored_request.fit.hours and section.fit.hours else ()
-    ):
-        inheriting |= Times((new_meeting,))
-        for placement in partial:
-            needed_times[placement] |= Times.of_spans(
-                [(*new_meeting[:2], new_meeting[2] & placement.times.weeks_during(*old_meeting))]
-            )
+    if not partial:
+        return
+    new_meetings = new_times - unchanged_times
+    predecessors = _predecessors_of_new_meetings(section)
+    old_meetings = scratch.effective_times(old_times, old_hours)
+    placed = union(placement.times for placement in partial)
+    # A meeting that was cancelled, or had no room because it fell in a break, has nothing to pass on.
+    continuing = _successors(predecessors, old_meetings | placed)
+    needed_times = {placement: _successors(predecessors, placement.times) for placement in partial}
+    inherited_levels = times_by_overlap_count(times for times in needed_times.values() if times)
     # Meetings that used to fall in a break take place if the request no longer skips breaks.
-    in_breaks = scratch.effective_times(new_times, new_hours) - scratch.effective_times(old_times, old_hours)
-    partial.sort(key=lambda placement: -(placement.times & reference).slot_count)
+    in_breaks = scratch.effective_times(new_times, new_hours) - old_meetings
+    partial.sort(key=lambda placement: -(placement.times & reference & old_meetings).slot_count)
     levels = times_by_overlap_count(placement.times & reference for placement in partial)
-    for placement, placed_times in zip(partial, levels, strict=False):
-        placed_times |= union(other.times for other in partial) - reference
-        needed_times[placement] |= ((new_times - unchanged_times) | (in_breaks - placed_times)) - inheriting
+    gaps = []
+    for index, (placement, placed_times) in enumerate(zip(partial, levels, strict=False)):
+        placed_times |= placed - reference
+        needed_times[placement] |= (new_meetings | (in_breaks - placed_times)) - continuing
+        lacking = continuing - union(inherited_levels[index:])
+        if not section.headcount:  # its number of rooms varies by date, and `ExamSeating` fills its gaps
+            gaps.append(MissingRoom(placement.room, lacking, placement.as_lab, is_optional=True))
     for placement in partial:
         if needed_times[placement]:
             yield MissingRoom(placement.room, needed_times[placement], placement.as_lab)
+    yield from (gap for gap in gaps if gap.times)
 
 
-def _pair_with_old_meetings(old_hours: Hours, new_hours: Hours) -> Iterator[tuple[Span, tuple[int, int]]]:
-    """Pair each new meeting with the start and end of the nearest meeting on the same date that it replaces."""
-    unchanged_times = unchanged_meetings(old_hours, new_hours)
-    replaced_spans = spans_outside(spans_of(old_hours), unchanged_times)
-    for start, end, weeks in spans_outside(spans_of(new_hours), unchanged_times):
-        same_day = [span for span in replaced_spans if span[0] // SLOTS_A_DAY == start // SLOTS_A_DAY]
-        for old_start, old_end, old_weeks in sorted(same_day, key=lambda span: abs(span[0] - start)):
-            if weeks & old_weeks:
-                yield (start, end, weeks & old_weeks), (old_start, old_end)
-                weeks &= ~old_weeks
+def _predecessors_of_new_meetings(section: AffectedAllocation) -> Predecessors:
+    regular, actual = find_predecessors(section.stored.fit, section.fit, section.calendar)
+    unchanged_times = unchanged_meetings(section.stored.hours, section.fit.times)
+    new_spans = spans_outside(spans_of(section.fit.times), unchanged_times)
+    new_weeks = {(start, end): weeks for start, end, weeks in new_spans}
+    predecessors = {}
+    for (start, end, week), predecessor in {**regular, **actual}.items():
+        if new_weeks.get((start, end), 0) & week:
+            predecessors[start, end, week] = predecessor
+    return predecessors
+
+
+def _successors(predecessors: Predecessors, old_times: Times) -> Times:
+    """Return the meetings that continue those at `old_times`."""
+    spans = (new for new, old in predecessors.items() if begins_in(old, old_times))
+    return Times.of_spans(merged_spans(spans))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from functools import cache
 from math import ceil
 from typing import Final
@@ -11,10 +12,11 @@ from projections.rooms import commands
 from projections.rooms.decisions.requested_changes import CorrectionRefused, Step
 from projections.rooms.decisions.scratch_occupancy import FreeRooms
 from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.enrollments import meetings_by_enrollment
 from projections.rooms.domain.headcount import seats_in
 from projections.rooms.domain.meeting_times import each_week, spans_of
-from projections.rooms.domain.periods import WHOLE_DAYS, Span, Times
-from projections.rooms.domain.placements import Move
+from projections.rooms.domain.periods import WHOLE_DAYS, Span, Times, union
+from projections.rooms.domain.placements import Move, unchanged_meetings
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.policies.best_fit import available_rooms, best_fit
 
@@ -51,11 +53,11 @@ class ReplacementSearch:
             if step.is_for_seats:
                 step.result = [step.move]
                 continue
-            if step.is_optional:
+            if step.is_optional and step.move.room is not None:
                 self._move_to_larger_room(step)
                 continue
             step.result = list(self._find_rooms_for(step))
-            if any(move.to is None for move in step.result):
+            if not step.is_optional and any(move.to is None for move in step.result):
                 failed_steps.append(step)
         return failed_steps
 
@@ -70,17 +72,33 @@ class ReplacementSearch:
         return sorted(self._unresolved_steps, key=sort_key)
 
     def _move_to_larger_room(self, step: Step) -> None:
-        """Move a section out of a room that has become too small, if one larger room is free for all its meetings."""
+        """Move the meetings of each enrollment out of a room that is too small for it, if a larger room is free."""
         room, _, times, _ = step.move
         assert room is not None
-        rooms, hours = self._catalog.bits[room], step.section.fit.times
-        self._scratch_occupancy.vacate_during(
-            rooms, times, hours
-        )  # the larger room may be a joined room that contains this one
-        if (new_room := self._take_best_room(step, times, None)) is None:
-            self._scratch_occupancy.take_during(rooms, times, hours)
-        else:
-            step.result = [step.move._replace(to=new_room)]
+        section = step.section
+        rooms = self._catalog.bits[room]
+        # The larger room may be a joined room that contains this one.
+        self._scratch_occupancy.vacate_during(rooms, times, section.fit.times)
+        for seats, part in meetings_by_enrollment(section.fit, times, section.calendar).items():
+            if self._catalog.rooms[room].seats < seats:
+                step.result += self._find_larger_rooms(replace(step, move=step.move._replace(times=part)))
+        if staying_times := times - union(move.times for move in step.result):
+            self._scratch_occupancy.take_during(rooms, staying_times, section.fit.times)
+
+    def _find_larger_rooms(self, step: Step) -> Iterator[Move]:
+        """Try one room for all meetings, then one for the new meetings of each weekly time."""
+        move = step.move
+        if (new_room := self._take_best_room(step, move.times, None)) is not None:
+            yield move._replace(to=new_room)
+            return
+        hours = step.section.fit.times
+        new_meetings = move.times - unchanged_meetings(step.section.stored.hours, hours)
+        for span in spans_of(hours):
+            times = new_meetings & Times((span,))
+            if not self._scratch_occupancy.effective_times(times, hours):
+                continue
+            if (new_room := self._take_best_room(step, times, new_room)) is not None:
+                yield move._replace(to=new_room, times=times)
 
     def _find_rooms_for(self, step: Step) -> Iterator[Move]:
         """Try one room for all meetings, then one for each weekly meeting, then one for each date."""

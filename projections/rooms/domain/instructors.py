@@ -15,9 +15,9 @@ from projections.rooms.domain.date_scope import DateScope
 from projections.rooms.domain.meeting_times import Span, spans_of
 from projections.rooms.domain.periods import ALWAYS, NEVER, Period, Times, union
 from projections.rooms.domain.placements import whole_meetings
-from projections.rooms.domain.requested_dates import merged_spans, span_on_date, week_numbering_calendar
+from projections.rooms.domain.predecessors import Predecessors, begins_in, find_predecessors
+from projections.rooms.domain.requested_dates import merged_spans, span_on_date
 from projections.rooms.domain.requirements import Assignments, Requirements
-from projections.rooms.domain.series import Series
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
 
 TimesByAccount: TypeAlias = dict[str, Times]
@@ -73,7 +73,7 @@ def instructors_of(requirements: Requirements, meeting: Occurrence, calendar: Te
         return requirements.accounts
     span = span_on_date(*meeting, calendar)
     times = instructor_times(requirements)
-    return tuple(account for account in sorted(times) if _begins_in(span, times[account]))
+    return tuple(account for account in sorted(times) if begins_in(span, times[account]))
 
 
 def reassigned_meetings(old: Requirements, new: Requirements) -> Times:
@@ -153,10 +153,10 @@ def _times_after_editing_accounts(old: Requirements, accounts: tuple[str, ...], 
 def carry_instructors(old: Requirements, new: Requirements, calendar: TermCalendar | None) -> Requirements:
     """Return `new` with the instructors of `old`, each of whom follows their meetings to the new times."""
     times = instructor_times(old)
-    if old.assignments and old.hours and new.hours:
-        for successions in _successions(_only_times(old), _only_times(new), calendar):
+    if old.assignments:
+        for predecessors in find_predecessors(old, new, calendar):
             for account, old_times in instructor_times(old).items():
-                times[account] = _follow(successions, old_times, times[account])
+                times[account] = _follow(predecessors, old_times, times[account])
     if times == instructor_times(old):  # the same periods in another order would be logged as a change
         return new._replace(accounts=old.accounts, assignments=old.assignments)
     return with_instructors(new, times, old.accounts)
@@ -169,37 +169,12 @@ def handed_over_meetings(old: Requirements, new: Requirements, calendar: TermCal
     return reassigned_meetings(carry_instructors(old, new, calendar), new)
 
 
-def _only_times(requirements: Requirements) -> Requirements:
-    return requirements._replace(seats=0, group="", details=(), origin=(), accounts=(), assignments=())
-
-
-@lru_cache(maxsize=256)  # an import amends thousands of bookings, which have few distinct times
-def _successions(old: Requirements, new: Requirements, calendar: TermCalendar | None) -> list[list[tuple[Span, Span]]]:
-    """Return pairs of an old and a new meeting: those of the weekly pattern, then those that take place."""
-    calendar = week_numbering_calendar(old, calendar)
-    if calendar is None:  # only the weekdays matter, so any Monday will do
-        calendar = week_numbering_calendar(Requirements(term_start="2001-01-01"), None)
-    assert calendar is not None
-    successions = []
-    for sources in Series.of(new, calendar).predecessors_in(Series.of(old, calendar)):
-        pairs = [
-            (span_on_date(*source, calendar), span_on_date(*meeting, calendar)) for meeting, source in sources.items()
-        ]
-        successions.append(pairs)
-    return successions
-
-
-def _follow(successions: Iterable[tuple[Span, Span]], old_times: Times, times: Times) -> Times:
+def _follow(predecessors: Predecessors, old_times: Times, times: Times) -> Times:
     """Return `times` with each new meeting whose predecessor is in `old_times`, and without the other new ones."""
     gained = list[Span]()
     lost = list[Span]()
-    for old_meeting, new_meeting in successions:
-        is_taught = _begins_in(old_meeting, old_times)
-        if is_taught != _begins_in(new_meeting, times):
+    for new_meeting, old_meeting in predecessors.items():
+        is_taught = begins_in(old_meeting, old_times)
+        if is_taught != begins_in(new_meeting, times):
             (gained if is_taught else lost).append(new_meeting)
     return (times - Times.of_spans(merged_spans(lost))) | Times.of_spans(merged_spans(gained))
-
-
-def _begins_in(meeting: Span, times: Times) -> bool:
-    start, _, week = meeting
-    return bool(times.weeks_during(start, start + 1) & week)

@@ -66,7 +66,10 @@ class RoomlessSection(NamedTuple):
     crn: str = ""
 
 
-@added_fields("is_operator", later=[("keeps_rooms", "follows_steps", "releasable", "exported"), ("roomless_sections",)])
+@added_fields(
+    "is_operator",
+    later=[("keeps_rooms", "follows_steps", "releasable", "exported"), ("roomless_sections",), ("continued_id",)],
+)
 class ListContext(NamedTuple):
     """What the sender knows about a list and its term.
 
@@ -81,6 +84,7 @@ class ListContext(NamedTuple):
     exported: If the list is an export of this term, the keys of the bookings that stay as they are. A request with
         such a key is unchanged.
     roomless_sections: The list covers these sections, but not the rest of their faculties, even if they are `unclear`.
+    continued_id: The id of the import that this one continues. It matters only if that is in `history.unseated`.
     """
 
     history: ImportHistory = ImportHistory()
@@ -92,3 +96,4 @@ class ListContext(NamedTuple):
     releasable: Collection[str] | None = None
     exported: Collection[tuple[int, str]] | None = None
     roomless_sections: Collection[RoomlessSection] = frozenset()
+    continued_id: str = ""

@@ -27,6 +27,9 @@ from projections.rooms.state.write_model import WriteModel
 Outcomes: TypeAlias = Sequence[tuple[TransactionKey, TransactionOutcome]]
 """The result of `WriteModel.outcomes_in`, which is too slow to repeat for a large term."""
 
+MeetingsByBooking: TypeAlias = dict[tuple[int, str], Times]
+"""Some times of each booking, by faculty id and transaction id."""
+
 
 class RoomSources(NamedTuple):
     """How a booking got its rooms, which are given by catalog position. It may have left some of them since.
@@ -41,7 +44,9 @@ class RoomSources(NamedTuple):
     is_outgrown: bool = False
 
 
-@added_fields("moved", "undone", later=[("continuable",), ("over_capacity",), ("room_sources", "cancelled_dates")])
+@added_fields(
+    "moved", "undone", later=[("continuable",), ("over_capacity",), ("room_sources", "cancelled_dates"), ("unseated",)]
+)
 class ImportHistory(NamedTuple):
     """What only the history knows about a term's requests, each named by the event that confirmed or denied it.
 
@@ -56,6 +61,7 @@ class ImportHistory(NamedTuple):
     - `over_capacity`: the faculty id, transaction id and room of each booking that was knowingly given too few seats
     - `room_sources`: how the corrected bookings got their rooms. For these, it takes precedence over `moved`
     - `cancelled_dates`: the moved and dated meetings that were cancelled by hand
+    - `unseated`: by id, the meetings that each continuable import may have been interrupted before seating
     """
 
     withdrawn: Collection[int] = frozenset()
@@ -68,6 +74,7 @@ class ImportHistory(NamedTuple):
     over_capacity: Collection[tuple[int, str, str]] = frozenset()
     room_sources: Mapping[int, RoomSources] = {}
     cancelled_dates: Mapping[int, Collection[Occurrence]] = {}
+    unseated: Mapping[str, MeetingsByBooking] = {}
 
 
 class SupersededAllocation(NamedTuple):

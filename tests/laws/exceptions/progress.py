@@ -21,12 +21,6 @@ def _(case):
     return any(case.booking_before(each).requirements.needs for each in own)
 
 
-@allows("seats", "a class that lacked a room in some weeks lacks it at its new times too")
-def _(case):
-    weeks = {each.day.isocalendar().week for each in case.before if not each.rooms}
-    return all(each.day.isocalendar().week in weeks and each.number < case.change.first_seq for each in case.subject)
-
-
 @allows("seats", "the user gives up the room, or names one that is too small")
 def _(case):
     names_room = case.step.get("room") in (*case.change.action.words, *case.change.action.call)

@@ -62,6 +62,7 @@ class ListComparison:
     - `origin_updates`: by index, the amendments that only record kept rooms or a member's faculty for an unchanged row
     - `handovers`: as in `MovedMeetingMatcher`
     - `meeting_edits`: by index, the edits by hand of the bookings that get new dates
+    - `unseated`: the meetings that an earlier attempt of this import changed, and may not have seated
     """
 
     def __init__(
@@ -101,6 +102,7 @@ class ListComparison:
         self.origin_updates: dict[int, Amendment] = {}
         self.handovers: dict[int, dict[Occurrence, int]] = {}
         self.meeting_edits: dict[int, MeetingEdits] = {}
+        self.unseated = context.history.unseated.get(context.continued_id, {})
         self._compare(requests)
 
     def _compare(self, requests: Sequence[ImportedRequest]) -> None:

@@ -16,21 +16,17 @@ from projections.rooms.commands import (
     CorrectPlacements,
     Result,
 )
-from projections.rooms.decisions.blocking_requests import suitable_rooms
-from projections.rooms.decisions.scratch_occupancy import FreeRooms
 from projections.rooms.directory.format_levels import MOMENTS_LEVEL
-from projections.rooms.domain.catalog import LAB
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.effects import BookingState, effect_between
 from projections.rooms.domain.origin import Origin
-from projections.rooms.domain.periods import ALWAYS, Times, union
+from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
 from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.planning.matching.list_comparison import Conflict, ListComparison
 from projections.rooms.planning.matching.row_changes import FACULTY, ROOM, ROOMS, TIMES, FieldChange
 from projections.rooms.planning.preview_results import ListPreview, PreviewRow, ReplacementStep, RowsByIndex
-from projections.rooms.planning.term_bookings import SupersededAllocation
+from projections.rooms.planning.term_bookings import MeetingsByBooking, SupersededAllocation
 from projections.rooms.planning.trial.amendment_batches import RowAmendment, amend_in_batches
-from projections.rooms.planning.trial.dated_enrollments import seat_dated_enrollments
 from projections.rooms.planning.trial.dry_run import NO_CORRECTION, DryRun
 from projections.rooms.planning.trial.kept_rooms import (
     NamedRoomMove,
@@ -39,6 +35,7 @@ from projections.rooms.planning.trial.kept_rooms import (
     return_to_former_rooms,
 )
 from projections.rooms.planning.trial.replacements import OTHER_PART_REFUSED, ReplacementTrial, exact_correction
+from projections.rooms.planning.trial.seating import ClassSeating, meetings_to_seat
 
 
 class AppliedChanges(NamedTuple):
@@ -84,9 +81,8 @@ class BookingChanges:
         self._exchanges = list(comparison.exchanges)
         self._row_count = len(comparison.rows)
         self._settled_denials = comparison.settled_denials
-        self._grown: list[Amendment] = []
         self._displaced: list[int] = []
-        self._moved: list[int] = []
+        self._unseated: MeetingsByBooking = {}
         self._refusals: dict[int, Result] = {}
         for index, row in enumerate(self._comparisons):
             if row.amendment is not None:
@@ -94,15 +90,45 @@ class BookingChanges:
             if row.booking is not None and row.room_amendment is not None:
                 only_from = row.booking.origin.room if row.booking.is_moved_by_hand else ""
                 self._moves[index] = NamedRoomMove(row.booking.request, row.request.room, row.room_amendment, only_from)
-        self._superseded = comparison.awaiting_rooms
+        self._superseded = dict(comparison.awaiting_rooms)
         for index in comparison.awaiting_rooms:
             self._before[rows[index].wish.transaction_id] = dry_run.booking(*rows[index].wish.key)
             self._await_named_room(index)
+        self._resumed: dict[tuple[int, str], int] = {}
+        if comparison.unseated:
+            self._resume_seating(comparison.unseated)
+
+    def _resume_seating(self, unseated: MeetingsByBooking) -> None:
+        """Take over the meetings that an earlier attempt has changed, although their rows are unchanged now."""
+        for index, row in enumerate(self._comparisons):
+            if row.booking is None or row.same_as is not None:
+                continue
+            key = row.booking.request.key
+            if key in unseated and key not in self._resumed:
+                self._unseated[key] = unseated[key]
+                self._resumed[key] = index
+                self._before[key[1]] = self._dry_run.booking(*key)
+                self._superseded[index] = row.booking.as_superseded(self._term, self._options.since)
 
     def apply(self, follows_steps: bool) -> AppliedChanges:
-        """Amend, replace and move bookings until no further change finds a room. See `ListContext.follows_steps`."""
+        """Amend, replace, move and seat bookings until nothing more finds a room. See `ListContext.follows_steps`."""
+        self._change_bookings(follows_steps)
+        # Other senders would apply these corrections to all dates. Seating a class frees its small room for others.
+        while follows_steps and self._seat_classes():
+            self._change_bookings(follows_steps)
+        self._record_cancelled_dates()
+        self._mark_unfinished_rows()
+        self._refuse_failed_handovers()
+        for index, key in self._settled_denials.items():
+            if self._rows[index].is_amended:
+                self._steps.append(NO_CORRECTION._replace(dismisses=(key,)))
+        self._add_effects()
+        awaited_rooms = {move.request.key: move.room for move in self._moves.values() if not move.amendment.origin}
+        return AppliedChanges(self._rows, self._steps, awaited_rooms)
+
+    def _change_bookings(self, follows_steps: bool) -> None:
         can_reverse = self._dry_run.state.directory.format_level >= MOMENTS_LEVEL
-        while self._amendments or self._exchanges or self._moves or self._grown:
+        while self._amendments or self._exchanges or self._moves:
             step_count = len(self._steps)
             self._amend()
             while self._replace(moves_at_once=follows_steps):
@@ -112,7 +138,6 @@ class BookingChanges:
                 self._change_rooms()
             if not follows_steps:  # such a sender sends each kind of step once, so there can be no second round
                 break
-            self._seat_grown_classes()
             if len(self._steps) == step_count:
                 # Nothing else succeeded. A replacement may still fit into the room of the booking that it replaces,
                 # but releasing that first is safe only if the release can be reversed.
@@ -123,18 +148,25 @@ class BookingChanges:
             self._return_to_former_rooms(index)
             if index in self._moves:
                 self._steps += move_while_open(self._dry_run, self._term, self._moves[index])
-        if follows_steps:  # other senders would apply these amendments to all dates
-            for index in dict.fromkeys((*self._displaced, *self._moved)):
-                self._steps += seat_dated_enrollments(self._dry_run, self._term.name, self._rows[index].wish.key)
-        self._record_cancelled_dates()
-        self._mark_unfinished_rows()
-        self._refuse_failed_handovers()
-        for index, key in self._settled_denials.items():
-            if self._rows[index].is_amended:
-                self._steps.append(NO_CORRECTION._replace(dismisses=(key,)))
-        self._add_effects()
-        awaited_rooms = {move.request.key: move.room for move in self._moves.values() if not move.amendment.origin}
-        return AppliedChanges(self._rows, self._steps, awaited_rooms)
+        self._displaced.clear()
+
+    def _seat_classes(self) -> bool:
+        """Seat the meetings of changed classes that lack a room or seats, and return whether any found one."""
+        # A plan can free a room for a whole class, but cannot move a class that has several rooms.
+        seating = ClassSeating(self._dry_run, self._term, may_divide=not self._options.move)
+        corrections = seating.run(self._unseated)
+        self._steps += corrections
+        for correction in corrections:
+            [(faculty_id, transaction_id, *_)] = correction.changes
+            if (index := self._resumed.get((faculty_id, transaction_id))) is not None:
+                self._mark_moved(index)
+        return bool(corrections)
+
+    def _seat_later(self, index: int) -> None:
+        """Note the meetings that a step has changed."""
+        key = self._rows[index].wish.key
+        if times := meetings_to_seat(self._before[key[1]], self._dry_run.booking(*key)):
+            self._unseated[key] = self._unseated.get(key, NEVER) | times
 
     def _by_sender(self, indexes: Iterable[int]) -> Iterable[list[int]]:
         """Group the rows that one correction may change."""
@@ -158,24 +190,10 @@ class BookingChanges:
             for index in indexes:
                 if refusal := result.refused.get(self._amendments[index]):
                     self._refusals[index] = refusal
-                elif (amendment := self._amendments.pop(index)).seats:
-                    self._grown.append(Amendment(*amendment[:2], seats=amendment.seats))
-
-    def _seat_grown_classes(self) -> None:
-        """Repeat each new enrollment that found no larger room, if a later step has freed one."""
-        catalog = self._term.catalog
-        remaining = date_scope(self._term.calendar, self._dry_run.since).times
-        free_rooms = FreeRooms(self._term)
-        grown, self._grown = self._grown, []
-        for amendment in grown:
-            booking = self._dry_run.booking(*amendment[:2])
-            fit, times = booking.requirements, booking.meetings & remaining
-            if room := next((room for room in booking.rooms_during(times) if 0 < room.seats < fit.seats), None):
-                larger = suitable_rooms(catalog, booking.faculty_id, fit, is_lab=room.kind == LAB)
-                if not larger & free_rooms.free_during(times, fit.times):
-                    self._grown.append(amendment)
-                elif self._dry_run.correct(self._term.name, amendments=(amendment,)) is None:
-                    self._steps.append(NO_CORRECTION._replace(amendments=(amendment,)))
+                else:
+                    del self._amendments[index]
+                    if self._rows[index].is_amended:  # otherwise only its origin was updated
+                        self._seat_later(index)
 
     def _replace(self, *, moves_at_once: bool, may_release_first: bool = False) -> bool:
         """Try the remaining replacements, and return whether any succeeded."""
@@ -203,6 +221,7 @@ class BookingChanges:
                 if not rows[index].is_amended:
                     rows[index] = rows[index]._replace(seq=0)  # its result must be fetched after a move
                     self._displaced.append(index)
+                    self._unseated[rows[index].wish.key] = ALWAYS
                     if moves_at_once:  # before a later replacement takes the room
                         self._return_to_former_rooms(index)
         return len(self._exchanges) < len(exchanges)
@@ -232,21 +251,29 @@ class BookingChanges:
         for indexes in self._by_sender(index for index in self._moves if index not in self._amendments):
             changes = change_rooms(self._dry_run, self._term, {index: self._moves[index] for index in indexes})
             self._steps += changes.corrections
-            self._moved += changes.moved
             for index in changes.moved:
-                row = self._rows[index]
-                move = self._moves.pop(index)
-                booking = self._comparisons[index].booking
-                if booking is not None and not row.is_amended:  # only now does the row count as changed
-                    allocation = self._superseded[index]
-                    self._rows[index] = row._replace(
-                        former=(allocation, *row.former),
-                        changes=[FieldChange(ROOM, allocation.rooms, (move.room,))],
-                        is_amended=True,
-                        is_known=False,
-                        has_other_features=False,
-                        seq=0,
-                    )
+                del self._moves[index]
+                if self._comparisons[index].booking is not None:
+                    self._mark_moved(index)
+                    self._seat_later(index)
+
+    def _mark_moved(self, index: int) -> None:
+        """Let a row that is otherwise unchanged count as changed, now that its booking has other rooms."""
+        row = self._rows[index]
+        if row.is_amended:
+            return
+        allocation = self._superseded[index]
+        booking = self._dry_run.booking(*row.wish.key)
+        coming = booking.meetings & date_scope(self._term.calendar, self._dry_run.since).times
+        rooms = tuple(room.id for room in booking.rooms_during(coming))
+        self._rows[index] = row._replace(
+            former=(allocation, *row.former),
+            changes=[FieldChange(ROOM, allocation.rooms, rooms)],
+            is_amended=True,
+            is_known=False,
+            has_other_features=False,
+            seq=0,
+        )
 
     def _exclude_displaced_meetings(self) -> bool:
         """Let blocked moves omit the meetings that a closure displaced, and return whether there are such moves.

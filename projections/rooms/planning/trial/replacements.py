@@ -25,7 +25,6 @@ from projections.rooms.planning.import_ids import derive_next_id
 from projections.rooms.planning.matching.meeting_edits import MeetingEdits, Meetings, is_booked_by_date
 from projections.rooms.planning.matching.row_changes import SECTIONS
 from projections.rooms.planning.preview_results import PreviewRow, ReplacementStep, RowsByIndex
-from projections.rooms.planning.trial.dated_enrollments import seat_dated_enrollments
 from projections.rooms.planning.trial.dry_run import NO_CORRECTION, DryRun
 
 OTHER_PART_REFUSED: Final = "another part of the same change gets no room"
@@ -136,8 +135,6 @@ class ReplacementTrial:
                 elif _copies_regular_meeting(correction, old):
                     self.refusals[index] = refusal
                     return False
-        # After the release, a repeated import would find the row unchanged, and leave these dates in a small room.
-        corrections += seat_dated_enrollments(dry_run, self._term, row.wish.key)
         self._rows[index] = row._replace(exceptions=tuple(corrections))
         return True
 

@@ -127,10 +127,11 @@ def test_changing_hours_keeps_past_meetings_and_single_date_exceptions(running):
     assert running.meetings("algebra") == [*PAST, "03-15 09:00 A1", "03-29 09:00 A3", "04-06 10:00 A1"]
 
 
-def test_changing_hours_for_the_whole_term_leaves_an_unplaced_meeting_unplaced(running):
+def test_changing_hours_gives_an_unplaced_meeting_the_usual_room(running):
     running.move("algebra", "A1", "", on("2027-03-01"))
     running.amend("algebra", {}, hours=parse_meeting_times(["MO 08:00-09:30"]))
-    assert [meeting[:5] for meeting in running.meetings("algebra")] == ["02-22", "03-08", "03-15", "03-29", "04-05"]
+    days = "02-22", "03-01", "03-08", "03-15", "03-29", "04-05"
+    assert running.meetings("algebra") == [f"{day} 08:00 A1" for day in days]
 
 
 def test_cancelling_one_or_all_later_meetings_frees_the_room(running):

@@ -1,0 +1,64 @@
+"""Internal: find the meetings that an interrupted import changed, and may not have seated.
+
+Their rows are unchanged when the list is sent again, so only the history shows them. The log does not record whether an
+import finished. A finished one left no meeting that a free room could seat, however, so seating its meetings again
+changes nothing, unless a room has become free since.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from projections.rooms.domain.periods import ALWAYS, NEVER, Times
+from projections.rooms.domain.placements import times_in_room
+from projections.rooms.history.booking import Booking
+from projections.rooms.history.store import CONFIRMED, RequestHistory
+from projections.rooms.planning.term_bookings import MeetingsByBooking
+from projections.rooms.planning.trial.seating import find_shortages, meetings_to_seat
+
+
+def read_unseated_meetings(
+    history: RequestHistory, term: str, import_ids: Collection[str]
+) -> dict[str, MeetingsByBooking]:
+    """Return the meetings that each of these imports may have left without a room or seats."""
+    unseated: dict[str, MeetingsByBooking] = {}
+    for booking in history.revised_bookings(term) if import_ids else ():
+        # Whoever corrected a booking after the import has seen its rooms, and may have chosen a small one.
+        import_id = _import_id(history, booking.revision_seqs[-1])
+        if import_id in import_ids and (times := _unseated_times(booking, import_id)):
+            unseated.setdefault(import_id, {})[booking.key] = times
+    for import_id, bookings in unseated.items():
+        last_seq = max(seq for seq, each in history.attributed_events() if each.import_id == import_id)
+        vacated = _times_vacated_after(history, term, last_seq)
+        unseated[import_id] = {key: times - vacated for key, times in bookings.items()}
+    return unseated
+
+
+def _import_id(history: RequestHistory, seq: int) -> str:
+    attribution = history.attribution(seq)
+    return attribution.import_id if attribution else ""
+
+
+def _unseated_times(booking: Booking, import_id: str) -> Times:
+    if booking.state != CONFIRMED:
+        return NEVER
+    after = booking.to_state()
+    if not any(find_shortages(after, ALWAYS)):
+        return NEVER
+    first_seq = min(seq for seq in booking.revision_seqs if _import_id(booking.history, seq) == import_id)
+    return meetings_to_seat(booking.at(first_seq - 1).to_state(), after)
+
+
+def _times_vacated_after(history: RequestHistory, term: str, seq: int) -> Times:
+    """Return the times at which a room may have become free after an event."""
+    rooms = history.terms[term]
+    has_new_closures = any(change.seq > seq for change in rooms.closure_changes)
+    if has_new_closures or rooms.catalog_at(seq) != rooms.catalog:
+        return ALWAYS
+    vacated = NEVER
+    for booking in map(history.booking, history.rows_changed_after(seq)):
+        if booking.term is rooms and booking.number <= seq:
+            kept = () if booking.ended_seq else booking.placements
+            for room, times, _ in booking.at(seq).placements:
+                vacated |= times - times_in_room(kept, room)
+    return vacated

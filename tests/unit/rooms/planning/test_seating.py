@@ -1,0 +1,191 @@
+"""A class whose times or enrollment change gets a room with enough seats wherever one is free."""
+
+from __future__ import annotations
+
+from itertools import count
+from pathlib import Path
+
+import pytest
+
+from tests.laws.campus import run_command
+from tests.laws.memory_server import crashing_after
+from tests.unit.rooms.planning.office import WEEKS, day
+
+HEADER = "Faculty,Course,Students,Hours,CRN\n"
+ART = "1,Art,{},{},50001\n"
+BIOLOGY = "{},Biology,45,{},50002\n"
+CIVICS = "1,Civics,80,{},50003\n"
+FULL_MONDAYS = BIOLOGY.format(1, "Mo 8-10") + CIVICS.format("Mo 8-10")
+
+
+def send(office, rows, *options):
+    return office.send(rows, *options, header=HEADER)
+
+
+def rooms_on(office, weekday, course="Art"):
+    return {room for week in WEEKS for room in office.rooms(course, day(week, weekday)) or ["none"]}
+
+
+def change(office, *options, course="Art"):
+    office.run("change", office.booking(course, None).transaction_id, *options)
+
+
+def close(office, room, date, *options):
+    office.run("room", "close", room, "--on", date, *options, "--move", "--allow-unplaced", "--reason", "repairs")
+
+
+def crowd_art(office):
+    """Art has 45 students in Small, because the other rooms are taken on Mondays."""
+    send(office, FULL_MONDAYS + ART.format(20, "Mo 8-10"))
+    send(office, FULL_MONDAYS + ART.format(45, "Mo 8-10"))
+    assert rooms_on(office, "Mo") == {"Small"}
+
+
+@pytest.mark.parametrize("by_hand", [False, True])
+def test_added_weekday_gets_a_larger_room_that_is_taken_on_the_other(office, by_hand):
+    crowd_art(office)
+    if by_hand:
+        change(office, "--when", "Mo Th 8-10")
+    else:
+        send(office, FULL_MONDAYS + ART.format(45, "Mo Th 8-10"))
+    assert (rooms_on(office, "Mo"), rooms_on(office, "Th")) == ({"Small"}, {"Medium"})
+
+
+def test_grown_class_gets_a_larger_room_on_the_weekday_that_has_one(office):
+    send(office, FULL_MONDAYS + ART.format(20, "Mo Th 8-10"))
+    send(office, FULL_MONDAYS + ART.format(45, "Mo Th 8-10"))
+    assert (rooms_on(office, "Mo"), rooms_on(office, "Th")) == ({"Small"}, {"Medium"})
+
+
+def test_grown_class_is_not_divided_if_a_plan_can_free_one_room_for_it(office):
+    send(office, FULL_MONDAYS + ART.format(20, "Mo Th 8-10"))
+    send(office, "1,Biology,20,Mo 8-10,50002\n" + CIVICS.format("Mo 8-10") + ART.format(45, "Mo Th 8-10"), "--move")
+    assert (rooms_on(office, "Mo"), rooms_on(office, "Th")) == ({"Medium"}, {"Medium"})
+
+
+def test_grown_class_does_not_move_for_the_one_date_on_which_a_room_is_free(office):
+    send(office, FULL_MONDAYS + ART.format(20, "Mo 8-10"))
+    office.cancel("Biology", day(4))
+    send(office, FULL_MONDAYS + ART.format(45, "Mo 8-10"))
+    assert rooms_on(office, "Mo") == {"Small"}
+
+
+@pytest.mark.parametrize("by_hand", [False, True])
+@pytest.mark.parametrize("weekday", ["Mo", "Tu"])
+def test_new_hours_seat_each_meeting_that_a_closure_left_without_a_room(office, weekday, by_hand):
+    send(office, ART.format(80, "Mo 8-10"))
+    close(office, "Large", day(3), "--during", "Mo 8-12")
+    close(office, "Large", day(5))
+    close(office, "Large", day(5, "Tu"))
+    if by_hand:
+        change(office, "--when", f"{weekday} 14-16")
+    else:
+        send(office, ART.format(80, f"{weekday} 14-16"))
+    assert [meeting.day for meeting in office.meetings("Art") if not meeting.rooms] == [day(5, weekday)]
+
+
+def test_smaller_class_gets_a_room_on_each_date_that_has_one(office):
+    send(office, ART.format(80, "Mo 8-10"))
+    for room, week in ("Large", 3), ("Large", 5), ("Medium", 5):
+        close(office, room, day(week))
+    send(office, ART.format(45, "Mo 8-10"))
+    assert [office.rooms("Art", day(week)) for week in (3, 4, 5)] == [["Medium"], ["Large"], []]
+
+
+def test_seating_leaves_past_meetings_alone(office):
+    send(office, ART.format(80, "Mo 8-10"))
+    for week in 2, 5:
+        close(office, "Large", day(week))
+    office.advance(3, "We")
+    send(office, ART.format(45, "Mo 8-10"))
+    assert [office.rooms("Art", day(week)) for week in (2, 5)] == [[], ["Medium"]]
+
+
+def test_room_that_a_seated_class_leaves_goes_to_a_change_that_waited_for_it(office):
+    send(office, FULL_MONDAYS + ART.format(20, "Mo Th 8-10") + "1,Drama,20,Fr 8-10,50004\n")
+    others = FULL_MONDAYS + "1,Ethics,80,Th 10-12,50005\n1,French,45,Th 10-12,50006\n"
+    send(office, others + ART.format(20, "Mo Th 8-10") + "1,Drama,20,Fr 8-10,50004\n")
+    send(office, others + ART.format(45, "Mo Th 8-10") + "1,Drama,20,Th 9-11,50004\n")
+    assert (rooms_on(office, "Th"), rooms_on(office, "Th", "Drama")) == ({"Medium"}, {"Small"})
+
+
+def test_spread_exam_gets_the_room_that_a_replacement_frees(office):
+    header = "Faculty,Course,Students,Date,Hours,CRN\n"
+    rows = f"1,Art,{{}},{day(4)},8:00-10:00,50001\n{{}},Biology,80,{day(4)},{{}},50002\n"
+    office.send(rows.format(70, 1, "8:00-10:00"), "--spread", header=header)
+    office.send(rows.format(150, 2, "14:00-16:00"), "--spread", "--replace", header=header)
+    assert office.meetings("Art")[0].seats >= 150
+
+
+def test_unchanged_row_and_new_details_leave_a_class_in_its_small_room(office):
+    crowd_art(office)
+    office.run("release", office.booking("Biology", None).transaction_id, "--faculty", 1, "--reason", "cancelled")
+    assert send(office, FULL_MONDAYS + ART.format(45, "Mo 8-10"))[-1] == "unchanged"
+    office.send("1,Art,45,Mo 8-10,50001,Drawing\n", header="Faculty,Course,Students,Hours,CRN,Title\n")
+    assert office.booking("Art", None).requirements.title == "Drawing"
+    assert rooms_on(office, "Mo") == {"Small"}
+
+
+def interrupted_imports(office, rows, *options):
+    """Yield once for each command of an import, on a copy of the term in which the import stopped before it."""
+    Path("list.csv").write_text(HEADER + rows)
+    campus = office.campus
+    for call_count in count():
+        office.campus = campus.copy().connect()
+        with crashing_after(call_count):
+            run_command("import", "list.csv", "--yes", *options)
+            return
+        yield call_count
+
+
+@pytest.mark.parametrize("faculty", [1, 2])
+def test_import_seats_the_classes_that_it_changed_before_an_interruption(office, faculty):
+    """Art grows, or passes to another faculty, and then gets the room that Biology leaves."""
+    send(office, FULL_MONDAYS + ART.format(20, "Mo 8-10"))
+    if faculty == 2:
+        change(office, "--seats", 45, "--on", day(4))
+        art = "2,Art,20,Mo 8-10,50001\n"
+    else:
+        art = ART.format(45, "Mo 8-10")
+    rows = art + BIOLOGY.format(2, "Tu 8-10") + CIVICS.format("Mo 8-10")
+    for call_count in interrupted_imports(office, rows, "--replace"):
+        send(office, rows, "--replace")
+        assert [each for each in office.meetings("Art") if each.seats < each.size] == [], call_count
+        assert office.meetings("Art", day(4))[0].size == 45
+    assert call_count >= 4
+
+
+def stop_before_seating(office, rows):
+    for _ in interrupted_imports(office, rows):
+        if office.meetings("Art")[0].size == 45:
+            assert rooms_on(office, "Th") == {"Small"}
+            return
+
+
+GROWN = FULL_MONDAYS + ART.format(45, "Mo Th 8-10")
+
+
+def test_continued_import_reports_its_seating_and_is_undone_as_one(office):
+    send(office, FULL_MONDAYS + ART.format(20, "Mo Th 8-10"))
+    before = office.meetings("Art")
+    stop_before_seating(office, GROWN)
+    office.cancel("Biology", day(4))
+    assert send(office, GROWN) == ["unchanged", "unchanged", "changed"]
+    assert set(office.results[-1]["rooms"]) == {"Small", "Medium"}
+    assert rooms_on(office, "Th") == {"Medium"}
+    office.run("undo-import", "--yes")
+    assert office.meetings("Art") == before
+
+
+def test_continued_import_leaves_a_class_that_was_corrected_since(office):
+    send(office, FULL_MONDAYS + ART.format(20, "Mo Th 8-10"))
+    stop_before_seating(office, GROWN)
+    office.cancel("Art", day(4))
+    send(office, GROWN)
+    assert rooms_on(office, "Th") == {"Small"}
+
+
+def test_another_list_does_not_seat_the_classes_of_a_recent_import(office):
+    crowd_art(office)
+    send(office, BIOLOGY.format(1, "Tu 8-10") + CIVICS.format("Mo 8-10") + ART.format(45, "Mo 8-10"))
+    assert rooms_on(office, "Mo") == {"Small"}
