@@ -25,7 +25,7 @@ def read_unseated_meetings(
     for booking in history.revised_bookings(term) if import_ids else ():
         # Whoever corrected a booking after the import has seen its rooms, and may have chosen a small one.
         import_id = _import_id(history, booking.revision_seqs[-1])
-        if import_id in import_ids and (times := _unseated_times(booking, import_id)):
+        if import_id in import_ids and (times := _unseated_times(history, booking, import_id)):
             unseated.setdefault(import_id, {})[booking.key] = times
     for import_id, bookings in unseated.items():
         last_seq = max(seq for seq, each in history.attributed_events() if each.import_id == import_id)
@@ -39,13 +39,13 @@ def _import_id(history: RequestHistory, seq: int) -> str:
     return attribution.import_id if attribution else ""
 
 
-def _unseated_times(booking: Booking, import_id: str) -> Times:
+def _unseated_times(history: RequestHistory, booking: Booking, import_id: str) -> Times:
     if booking.state != CONFIRMED:
         return NEVER
     after = booking.to_state()
     if not any(find_shortages(after, ALWAYS)):
         return NEVER
-    first_seq = min(seq for seq in booking.revision_seqs if _import_id(booking.history, seq) == import_id)
+    first_seq = min(seq for seq in booking.revision_seqs if _import_id(history, seq) == import_id)
     return meetings_to_seat(booking.at(first_seq - 1).to_state(), after)
 
 

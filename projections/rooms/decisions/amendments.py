@@ -6,12 +6,12 @@ from collections.abc import Sequence
 from dataclasses import replace
 from datetime import timedelta
 from functools import lru_cache
-from itertools import pairwise
 from typing import Any, Final
 
 from projections.rooms.commands import Amendment
 from projections.rooms.decisions.field_validation import format_field_name, name_on_wire
 from projections.rooms.domain.date_scope import WHOLE, DateScope
+from projections.rooms.domain.enrollments import carry_enrollments, meeting_days, with_enrollment
 from projections.rooms.domain.instructors import amend_instructors, carry_instructors
 from projections.rooms.domain.limits import DATES_MAX, WEEKS_MAX
 from projections.rooms.domain.meeting_times import Hours, spans_of, week_mask
@@ -45,7 +45,6 @@ from projections.rooms.domain.term_calendar import (
 
 _SERIES_FIELDS: Final = ("hours", "weeks", "first", "last")
 _EXACT_FIELDS: Final = frozenset(("schedule", "since", "term_start", "cancelled", "earlier_seats", "series"))
-_NEVER_ENDS: Final = "9999-12-31"
 
 
 def apply_amendment(
@@ -73,6 +72,9 @@ def apply_amendment_or_cancel(
     if amendment.accounts is not None and amendment.dates and not amendment.assignments:
         # The meetings may leave the scope, and must take their new instructors with them.
         old = amend_instructors(old, amendment.accounts, amendment.assignments, scope, calendar)
+    seats_scope = WHOLE if amendment.seats is None or _covers_all_dates(scope, old, calendar) else scope
+    if amendment.seats is not None and amendment.dates:  # likewise their new enrollment
+        old = _with_seats(old, amendment.seats, seats_scope, calendar)
     new = old
     if any(edits) or "skips_breaks" in values:
         untimed_values: dict[str, Any] = dict.fromkeys(name for name in values if name in UNTIMED_FIELDS)
@@ -81,12 +83,11 @@ def apply_amendment_or_cancel(
         new = new._replace(**{name: getattr(old, name) for name in UNTIMED_FIELDS})
         if old.assignments:
             new = carry_instructors(old, new, calendar)
-        if old.earlier_seats:
-            new = _carry_enrollment(old, new, calendar)
+        if old.earlier_seats and calendar is not None:
+            new = _merge_dated_enrollments(old, carry_enrollments(old, new, calendar), calendar)
     if amendment.accounts is not None:
         new = amend_instructors(new, amendment.accounts, amendment.assignments, scope, calendar)
     if amendment.seats is not None:
-        seats_scope = WHOLE if _covers_all_dates(scope, old, calendar) else scope
         new = _with_seats(new, amendment.seats, seats_scope, calendar)
     if amendment.details is not None:
         details = dict(old.details) | dict(amendment.details)
@@ -119,16 +120,10 @@ def _covers_all_dates(scope: DateScope, requirements: Requirements, calendar: Te
     return bool(meetings) and not meetings - scope.times
 
 
-def _carry_enrollment(old: Requirements, new: Requirements, calendar: TermCalendar | None) -> Requirements:
-    """Let an enrollment that is stored by date move with a booking for single dates, if all its meetings have it."""
-    if calendar is None:
-        return new
-    old_days = {meeting.day for meeting in calendar.occurrences(_dated_meetings(old, calendar))}
-    new_days = {meeting.day for meeting in calendar.occurrences(requested_times(calendar, new.times))}
-    enrollments = set(map(old.seats_on, old_days))
-    # A date that is merely added gets the enrollment that was stated for its day.
-    has_moved = bool(old_days - new_days and new_days - old_days)
-    if has_moved and len(enrollments) == 1:
+def _merge_dated_enrollments(old: Requirements, new: Requirements, calendar: TermCalendar) -> Requirements:
+    """Give a booking for single dates one enrollment, if it has moved and all its meetings have the same."""
+    enrollments = set(map(new.seats_on, meeting_days(new, calendar)))
+    if new.earlier_seats != old.earlier_seats and not is_weekly(new.times) and len(enrollments) == 1:
         return new._replace(seats=max(enrollments), earlier_seats=())
     return new
 
@@ -137,20 +132,12 @@ def _with_seats(
     requirements: Requirements, seats: int, scope: DateScope, calendar: TermCalendar | None
 ) -> Requirements:
     """Set the enrollment on the days of `scope`."""
-    first = str(scope.first or "")
+    first = scope.first
     now = scope.now
     # Enrollments are stored by day, and a meeting that has ended today must keep its own.
     if calendar and now and scope.first == now.day != scope.last and calendar.days(now.day, now.day) - scope.times:
-        first = str(now.day + timedelta(days=1))
-    end = str(scope.last + timedelta(days=1)) if scope.last else _NEVER_ENDS
-    old_steps = [*requirements.earlier_seats, (_NEVER_ENDS, requirements.seats)]
-    steps = [(end_date, count) for end_date, count in old_steps if end_date < first]
-    if first:
-        steps.append((first, next(count for end_date, count in old_steps if end_date >= first)))
-    steps.append((end, seats))
-    steps += [(end_date, count) for end_date, count in old_steps if end_date > end]
-    changes = tuple(step for step, next_step in pairwise(steps) if step[1] != next_step[1])
-    return requirements._replace(seats=steps[-1][1], earlier_seats=changes)
+        first = now.day + timedelta(days=1)
+    return with_enrollment(requirements, seats, first, scope.last)
 
 
 def _series_of(requirements: Requirements, term_calendar: TermCalendar | None) -> Series:

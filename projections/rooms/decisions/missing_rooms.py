@@ -10,8 +10,8 @@ from projections.rooms.decisions.scratch_occupancy import FreeRooms
 from projections.rooms.domain.meeting_times import spans_of
 from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.placements import times_by_overlap_count, unchanged_meetings, whole_meetings
-from projections.rooms.domain.predecessors import Predecessors, begins_in, find_predecessors
-from projections.rooms.domain.requested_dates import merged_spans, spans_outside
+from projections.rooms.domain.predecessors import Predecessors, find_predecessors, successors_of
+from projections.rooms.domain.requested_dates import spans_outside
 from projections.rooms.domain.tuple_compatibility import added_fields
 
 
@@ -53,8 +53,8 @@ def missing_rooms(scratch: FreeRooms, section: AffectedAllocation) -> Iterator[M
     old_meetings = scratch.effective_times(old_times, old_hours)
     placed = union(placement.times for placement in partial)
     # A meeting that was cancelled, or had no room because it fell in a break, has nothing to pass on.
-    continuing = _successors(predecessors, old_meetings | placed)
-    needed_times = {placement: _successors(predecessors, placement.times) for placement in partial}
+    continuing = successors_of(predecessors, old_meetings | placed)
+    needed_times = {placement: successors_of(predecessors, placement.times) for placement in partial}
     inherited_levels = times_by_overlap_count(times for times in needed_times.values() if times)
     # Meetings that used to fall in a break take place if the request no longer skips breaks.
     in_breaks = scratch.effective_times(new_times, new_hours) - old_meetings
@@ -83,9 +83,3 @@ def _predecessors_of_new_meetings(section: AffectedAllocation) -> Predecessors:
         if new_weeks.get((start, end), 0) & week:
             predecessors[start, end, week] = predecessor
     return predecessors
-
-
-def _successors(predecessors: Predecessors, old_times: Times) -> Times:
-    """Return the meetings that continue those at `old_times`."""
-    spans = (new for new, old in predecessors.items() if begins_in(old, old_times))
-    return Times.of_spans(merged_spans(spans))

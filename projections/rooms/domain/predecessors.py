@@ -11,7 +11,7 @@ from typing import Any, Final, TypeAlias
 
 from projections.rooms.domain.meeting_times import Span
 from projections.rooms.domain.periods import Times
-from projections.rooms.domain.requested_dates import span_on_date, week_numbering_calendar
+from projections.rooms.domain.requested_dates import merged_spans, span_on_date, week_numbering_calendar
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.series import Series
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
@@ -30,6 +30,12 @@ _UNTIMED_DEFAULTS: Final[dict[str, Any]] = {name: getattr(ANY, name) for name in
 def begins_in(meeting: Span, times: Times) -> bool:
     start, _, week = meeting
     return bool(times.weeks_during(start, start + 1) & week)
+
+
+def successors_of(predecessors: Predecessors, old_times: Times) -> Times:
+    """Return the meetings that continue those at `old_times`."""
+    spans = (new for new, old in predecessors.items() if begins_in(old, old_times))
+    return Times.of_spans(merged_spans(spans))
 
 
 def only_times(requirements: Requirements) -> Requirements:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Final, NamedTuple
 
+from projections.rooms.domain.enrollments import meeting_days
 from projections.rooms.domain.meeting_times import hours_overlap, is_weekly
 from projections.rooms.domain.origin import Origin, stated_times
 from projections.rooms.domain.periods import Times
@@ -16,7 +17,6 @@ from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
 from projections.rooms.planning.matching.list_row import ListRow
 from projections.rooms.planning.matching.meeting_edits import (
     MeetingEdits,
-    booked_meetings,
     is_booked_by_date,
 )
 from projections.rooms.planning.matching.row_instructors import RowInstructors
@@ -216,7 +216,7 @@ class RowDifferences:
             fields.remove(HOURS)  # the class is over at both the imported and the edited hours
         if DATES in fields and not is_regular_series(current.times):
             fields.add(HOURS)
-        if current.seats != imported.seats or self._has_enrollment_for_some_dates(booking):
+        if {current.seats, *self._later_enrollments(booking)} != {imported.seats}:
             fields.add(SEATS)
         # A substitute whose meetings are over is no longer a correction.
         fit = booking.outcome.fit
@@ -235,14 +235,31 @@ class RowDifferences:
         details = set(current.details) ^ set(imported.details)
         return fields | {DETAILS + name for name, _ in details if _is_listed_detail(name, booking)}
 
-    def _has_enrollment_for_some_dates(self, booking: TermBooking) -> bool:
-        """Only later days count, because imports and their undos leave other enrollments on those until today."""
-        current = booking.outcome.fit
+    def has_unlisted_enrollment(self, row: ListRow, booking: TermBooking) -> bool:
+        """Return whether a meeting has an enrollment that neither the row nor its last import states."""
+        enrollments = self._later_enrollments(booking) or [booking.outcome.fit.seats]
+        return not {booking.origin.seats, row.origin.seats}.issuperset(enrollments)
+
+    def _later_enrollments(self, booking: TermBooking) -> list[int]:
+        """Only later days count as edits, because imports and their undos leave other enrollments until today."""
         today = self._effective_from
-        if not current.earlier_seats or self._term.calendar is None or today in ("", WHOLE_TERM):
-            return False
-        days = (meeting.day for meeting in booked_meetings(current.times, self._term.calendar))
-        return any(current.seats_on(day) != current.seats for day in days if str(day) > today)
+        if today in ("", WHOLE_TERM):
+            return []
+        return [seats for day, seats in self._dated_enrollments(booking) if day > today]
+
+    def _replaced_enrollments(self, row: ListRow, booking: TermBooking) -> list[int]:
+        """Return the enrollments that differ from a row's: the booking's last one, and those of coming meetings."""
+        enrollments = [booking.outcome.fit.seats]
+        if row.origin.seats != booking.origin.seats:
+            enrollments += [seats for day, seats in self._dated_enrollments(booking) if day >= self._effective_from]
+        return [seats for seats in enrollments if seats != row.origin.seats]
+
+    def _dated_enrollments(self, booking: TermBooking) -> list[tuple[str, int]]:
+        """Return the day and enrollment of each meeting, if the enrollment depends on the date."""
+        current = booking.outcome.fit
+        if not current.earlier_seats or self._term.calendar is None:
+            return []
+        return [(str(day), current.seats_on(day)) for day in sorted(meeting_days(current, self._term.calendar))]
 
     def pending_fields(self, row: ListRow, booking: TermBooking, fields: Sequence[str]) -> list[str]:
         """Return those of the row's changed fields in which the booking does not have the row's value yet."""
@@ -257,6 +274,8 @@ class RowDifferences:
             listed = edits.meetings_of(self._row_times(row, booking, booking.origin.times))
             if edits.merge(listed) != edits.booked:
                 differing += [HOURS, DATES]
+        if SEATS in fields and row.request.has_stated_field(SEATS) and self._replaced_enrollments(row, booking):
+            differing.append(SEATS)
         if ACCOUNTS in differing and not self._changes_instructors(row, booking, fields):
             differing.remove(ACCOUNTS)
         if row.names[0] != booking.displayed_name:

@@ -34,6 +34,7 @@ from projections.rooms.planning.matching.row_changes import (
     NEEDS,
     ROOM,
     ROOMS,
+    SEATS,
     SECTIONS,
     TIMES,
     FieldChange,
@@ -262,6 +263,8 @@ class RowComparer:
         corrected = merger.corrected_fields(booking)
         if merger.meeting_edits(booking, row):  # single cancelled or moved meetings merge with any new times
             corrected -= {HOURS, DATES}
+        if SEATS in corrected and not merger.has_unlisted_enrollment(row, booking):  # the list has caught up
+            corrected.remove(SEATS)
         # A short course or a list of dates gets its dates and hours together.
         if HOURS in corrected and (is_short_event(row.origin.times) or row.origin.times.dates):
             corrected.add(DATES)

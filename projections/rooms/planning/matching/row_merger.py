@@ -211,7 +211,8 @@ class RowMerger(RowDifferences):
         if FACULTY in fields:
             yield FieldChange(FACULTY, booking.request.faculty_id, row.request.faculty_id)
         if SEATS in fields:
-            yield FieldChange(SEATS, current.seats, requirements.seats, SEATS in conflicts)
+            seats = next(iter(self._replaced_enrollments(row, booking)), current.seats)
+            yield FieldChange(SEATS, seats, requirements.seats, SEATS in conflicts)
         if HOURS in fields or DATES in fields:
             old = self._regular_times(booking)
             before = self._resolve_times(old, current)

@@ -7,10 +7,13 @@ from typing import NamedTuple
 
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, Result
 from projections.rooms.decisions.scratch_occupancy import FreeRooms
+from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.effects import BookingState
-from projections.rooms.domain.periods import ALWAYS
+from projections.rooms.domain.enrollments import meetings_by_enrollment
+from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.placements import whole_meetings
+from projections.rooms.domain.predecessors import find_predecessors, successors_of
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.matching.row_changes import ROOMS
@@ -99,7 +102,7 @@ def return_to_former_rooms(
     if request.is_spread and len(new.placements) > 1:
         return []
     for old in old_states:
-        targets = old.rooms_during(new.meetings & old.meetings)
+        targets = _former_rooms(old, new)
         # Meetings that had different rooms keep them. Otherwise new meetings follow the others.
         targets = dict.fromkeys(targets, ALWAYS) if len(targets) == 1 else targets
         if targets.keys() == new.rooms_during(new.meetings).keys():
@@ -107,14 +110,41 @@ def return_to_former_rooms(
         corrections = []
         for target, times in targets.items():
             for room, common_times in new.rooms_during(times).items():
-                if room != target and is_suitable(target.id, request._replace(fit=new.requirements).as_listed(), term):
-                    at = whole_meetings(new.requirements.times, common_times).periods() if len(targets) > 1 else None
+                moving = common_times & _times_that_may_return(request, new, term, room, target)
+                if room != target and moving:
+                    is_whole = len(targets) == 1 and moving == common_times
+                    at = None if is_whole else whole_meetings(new.requirements.times, moving).periods()
                     corrections.append(
                         NO_CORRECTION._replace(changes=(Change(*request.key, room.id, target.id),), at=at)
                     )
         if applied := [correction for correction in corrections if dry_run.apply(term.name, correction) is None]:
             return applied
     return []
+
+
+def _former_rooms(old: BookingState, new: BookingState) -> dict[Room, Times]:
+    """Return the rooms of an old booking, each with the meetings of the new one that had it."""
+    if all(seats >= new.requirements.seats for _, seats in new.requirements.earlier_seats):
+        return old.rooms_during(new.meetings & old.meetings)
+    # Its room was chosen for its last enrollment, so its smaller meetings return even if their hours have changed.
+    _, predecessors = find_predecessors(old.requirements, new.requirements, new.calendar)
+    rooms = {}
+    for room, times in old.rooms_during(old.meetings).items():
+        if successors := successors_of(predecessors, times):
+            rooms[room] = successors
+    return rooms
+
+
+def _times_that_may_return(request: ImportedRequest, new: BookingState, term: Term, room: Room, target: Room) -> Times:
+    """Return the times at which `target` suits a new booking that is in `room`, given the enrollment of each date."""
+    requirements = new.requirements
+    suitable_times = NEVER
+    for seats, times in meetings_by_enrollment(requirements, Times.of(requirements.times), term.calendar).items():
+        # Meetings that lack seats anyway stay with the others, until a larger room is found for them.
+        needed = min(seats, requirements.seats) if room.seats < seats else seats
+        if is_suitable(target.id, request._replace(fit=requirements._replace(seats=needed)).as_listed(), term):
+            suitable_times |= times
+    return suitable_times
 
 
 def move_while_open(dry_run: DryRun, term: Term, move: NamedRoomMove) -> list[CorrectPlacements]:

@@ -15,6 +15,7 @@ from projections.rooms.commands import ACCEPTED, DENIED, Amendment, CorrectPlace
 from projections.rooms.decisions.amendments import apply_amendment_or_cancel
 from projections.rooms.domain.date_scope import WHOLE
 from projections.rooms.domain.effects import BookingState
+from projections.rooms.domain.enrollments import carry_enrollments
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import ALWAYS, Period, Times, union
 from projections.rooms.domain.requested_dates import merged_spans, span_on_date
@@ -135,6 +136,10 @@ class ReplacementTrial:
                 elif _copies_regular_meeting(correction, old):
                     self.refusals[index] = refusal
                     return False
+            # The enrollments follow the meetings, so they are copied once those have their final dates.
+            enrollments = _correction_for_enrollments(old, dry_run.booking(*row.wish.key), self._first_day)
+            if enrollments is not None and dry_run.apply(self._term, enrollments) is None:
+                corrections.append(enrollments)
         self._rows[index] = row._replace(exceptions=tuple(corrections))
         return True
 
@@ -143,6 +148,23 @@ def _copies_regular_meeting(correction: CorrectPlacements, old: BookingState) ->
     """A replacement is requested with a class's latest hours, so meetings at earlier hours are copied one by one."""
     [amendment] = correction.amendments
     return any(meeting not in old.requirements.dates for meeting in amendment.dates or ())
+
+
+def _correction_for_enrollments(
+    old: BookingState, new: BookingState, first_day: date | None
+) -> CorrectPlacements | None:
+    """Return the correction that copies the enrollments of some coming dates, unless the list states a new one."""
+    enrollments = tuple((end, seats) for end, seats in old.requirements.earlier_seats if end > str(first_day or ""))
+    if not enrollments or new.calendar is None or old.requirements.seats != new.requirements.seats:
+        return None
+    old_origin = Origin.from_stored(old.requirements.origin)
+    new_origin = Origin.from_stored(new.requirements.origin)
+    if old_origin and new_origin and old_origin.seats != new_origin.seats == new.requirements.seats:
+        return None
+    carried = carry_enrollments(old.requirements._replace(earlier_seats=enrollments), new.requirements, new.calendar)
+    if carried == new.requirements:  # an interrupted import has copied them
+        return None
+    return exact_correction(Amendment(new.faculty_id, new.transaction_id), new.requirements, carried)
 
 
 def corrections_for_exceptions(
@@ -155,7 +177,7 @@ def corrections_for_exceptions(
     keeps_name: bool,
     handed_over: Collection[Occurrence] = (),
 ) -> Iterator[CorrectPlacements]:
-    """Yield corrections for the name, the enrollments, the cancellations and each move, which may find no room.
+    """Yield corrections for the name, the cancellations and each move, which may find no room.
 
     `section_times` are the weekly hours of all new bookings of the section. `shared` are the meetings that `new` takes
     over from other bookings, which stay as they are. `handed_over` are moved meetings that other rows book.
@@ -170,9 +192,6 @@ def corrections_for_exceptions(
     booked = Series.of(new.requirements, calendar)
     other_parts = section_times - Times.of(new.requirements.hours)
     since = str(first_day or "")
-    enrollments = tuple((end, seats) for end, seats in old.requirements.earlier_seats if end > since)
-    if enrollments and old.requirements.seats == new.requirements.seats:  # it was changed from a coming date on
-        yield exact_correction(amendment, new.requirements, new.requirements._replace(earlier_seats=enrollments))
     actual = frozenset(meeting for meeting in booked.meetings if str(meeting.day) >= since)
     if is_booked_by_date(old.requirements) or not booked.pattern:
         edited = _edited_dates(old.requirements, actual, other_parts, calendar, since)

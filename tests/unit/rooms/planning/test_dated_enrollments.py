@@ -57,3 +57,77 @@ def test_undo_returns_every_date_to_its_room(office, faculty, hours):
     send(office, faculty, hours, "--keep-rooms", "--replace", room="Medium")
     office.run("undo-import", "--yes")
     assert [(meeting.time, meeting.rooms, meeting.size) for meeting in office.meetings("Art")] == before
+
+
+def sizes_and_rooms(office, weekday="Mo"):
+    meetings = [office.meetings("Art", day(week, weekday))[0] for week in (3, 4, 5)]
+    return [f"{meeting.size} {' '.join(meeting.rooms)}" for meeting in meetings]
+
+
+def change(office, *options):
+    office.run("change", office.booking("Art", day(1)).transaction_id, *options)
+
+
+@pytest.mark.parametrize("faculty", [None, 1, 2], ids=["by hand", "amended", "replaced"])
+def test_enrollment_of_one_date_follows_its_meeting_to_another_weekday(office, faculty):
+    book_with_guests(office)
+    if faculty is None:
+        change(office, "--when", "Tu 8-10")
+    else:
+        send(office, faculty, "Tu 8-10", "--replace")
+    assert sizes_and_rooms(office, "Tu") == ["20 Small", "80 Large", "20 Small"]
+
+
+@pytest.mark.parametrize("faculty", [1, 2])
+def test_enrollment_follows_a_rescheduled_meeting(office, faculty):
+    book_with_guests(office)
+    office.reschedule("Art", day(4), f"{day(4, 'Fr')} 14-16")
+    send(office, faculty, "Tu 8-10", "--replace")
+    [meeting] = office.meetings("Art", day(4, "Fr"))
+    assert (meeting.size, meeting.rooms) == (80, ("Large",))
+
+
+def test_meeting_is_rescheduled_and_resized_in_one_change(office):
+    send(office, 1, "Mo 8-10")
+    change(office, "--on", day(4), "--when", f"{day(4, 'Fr')} 14-16", "--seats", 80)
+    assert [(each.day, each.rooms) for each in office.meetings("Art") if each.size > 20] == [(day(4, "Fr"), ("Large",))]
+
+
+def test_meeting_that_moves_to_the_day_of_another_leaves_its_enrollment_alone(office):
+    book_with_guests(office)
+    office.reschedule("Art", day(3), f"{day(4)} 14-16")
+    assert [meeting.size for meeting in office.meetings("Art", day(4))] == [80, 80]
+
+
+@pytest.mark.parametrize(("faculty", "weekday"), [(1, "Tu"), (2, "Mo"), (2, "Tu")])
+def test_only_the_larger_meetings_have_the_large_room(office, faculty, weekday):
+    send(office, 1, "Mo 8-10")
+    change(office, "--seats", 80, "--from", day(5))
+    send(office, faculty, f"{weekday} 10-12", "--replace")
+    assert sizes_and_rooms(office, weekday) == ["20 Small", "20 Small", "80 Large"]
+
+
+def test_added_weekday_prefers_the_room_that_most_meetings_have(office):
+    send(office, 1, "Mo 8-10")
+    change(office, "--seats", 80, "--from", day(9))
+    send(office, 1, "Mo Th 8-10")
+    assert sizes_and_rooms(office, "Th") == ["20 Small"] * 3
+    assert office.rooms("Art", day(9, "Th")) == ["Large"]
+
+
+@pytest.mark.parametrize("faculty", [1, 2])
+@pytest.mark.parametrize("dates", ["--on", "--from"])
+def test_row_that_agrees_with_some_dates_applies_to_all_coming_meetings(office, faculty, dates):
+    send(office, 1, "Mo 8-10")
+    change(office, "--seats", 45, dates, day(5))
+    office.advance(2, "We")
+    rows = f"1,Biology,20,Fr 8-10,,50002\n{faculty},Art,45,Mo 8-10,,50001\n"
+    assert office.send(rows, header=HEADER) == ["new", "changed"]
+    assert [meeting.size for meeting in office.meetings("Art")] == [20] * 2 + [45] * 8
+    assert all(meeting.seats >= meeting.size for meeting in office.meetings("Art"))
+
+
+def test_row_conflicts_with_an_enrollment_that_no_list_states(office):
+    book_with_guests(office)
+    assert send(office, 1, "Mo 8-10", students=25) == ["conflicting"]
+    assert sizes_and_rooms(office) == ["20 Small", "80 Large", "20 Small"]

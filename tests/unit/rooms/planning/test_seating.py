@@ -7,7 +7,17 @@ from pathlib import Path
 
 import pytest
 
-from tests.laws.campus import run_command
+from nodes.rooms import principals
+from ops.lists.list_options import ListOptions
+from ops.lists.requests import read_list
+from ops.services.imports.list_import import ListImport
+from ops.services.imports.log_access import LocalImportLog
+from ops.services.imports.term_for_import import term_details
+from ops.services.plans import Actor
+from projections.rooms.planning.import_options import ImportOptions, ListContext
+from projections.rooms.planning.preview import ImportPreview
+from tests.laws.calls import Caller
+from tests.laws.campus import TERM, run_command
 from tests.laws.memory_server import crashing_after
 from tests.unit.rooms.planning.office import WEEKS, day
 
@@ -158,8 +168,8 @@ def test_import_seats_the_classes_that_it_changed_before_an_interruption(office,
 def stop_before_seating(office, rows):
     for _ in interrupted_imports(office, rows):
         if office.meetings("Art")[0].size == 45:
-            assert rooms_on(office, "Th") == {"Small"}
-            return
+            break
+    assert rooms_on(office, "Th") == {"Small"}
 
 
 GROWN = FULL_MONDAYS + ART.format(45, "Mo Th 8-10")
@@ -175,6 +185,41 @@ def test_continued_import_reports_its_seating_and_is_undone_as_one(office):
     assert rooms_on(office, "Th") == {"Medium"}
     office.run("undo-import", "--yes")
     assert office.meetings("Art") == before
+
+
+def import_as_faculty(rows):
+    caller = Caller("")
+    options = ListOptions(TERM, caller.config.faculty_names(), details=term_details(caller.history, None, TERM))
+    listed = read_list((HEADER + rows).encode(), options)
+    actor = Actor.with_key(principals.faculty(1))
+    job = ListImport(LocalImportLog(caller.log), caller.config, actor, TERM, listed, ImportOptions(replaces=None))
+    assert job.plan().options.is_past_locked
+    job.send(job.prepare_submission(caller.sender), is_unattended=True)
+
+
+def test_faculty_continues_an_import_while_the_past_is_locked(office):
+    send(office, FULL_MONDAYS + ART.format(20, "Mo Th 8-10"))
+    office.run("term", "rules", TERM, "--lock-past")
+    office.advance(2, "We")
+    with crashing_after(2):
+        import_as_faculty(GROWN)
+    [meeting] = office.meetings("Art", day(3, "Th"))
+    assert (meeting.size, meeting.rooms) == (45, ("Small",))
+    import_as_faculty(GROWN)
+    assert [office.rooms("Art", day(week, "Th")) for week in (1, 3)] == [["Small"], ["Medium"]]
+
+
+def test_sender_that_does_not_follow_steps_gets_no_correction_for_some_dates(office):
+    send(office, FULL_MONDAYS + ART.format(20, "Mo Th 8-10"))
+    faculties = Caller("").config.faculty_names()
+    requests = read_list((HEADER + GROWN).encode(), ListOptions(TERM, faculties)).requests
+    for follows_steps in False, True:
+        driver = office.campus.copy().driver
+        trial = ImportPreview(driver.machine, office.campus.history.seq, office.campus.driver.now_us, faculties)
+        preview = trial.run(
+            requests, TERM, ImportOptions(replaces=None), context=ListContext(follows_steps=follows_steps)
+        )
+        assert (len(preview.amendments), len(preview.room_changes)) == (1, int(follows_steps))
 
 
 def test_continued_import_leaves_a_class_that_was_corrected_since(office):
