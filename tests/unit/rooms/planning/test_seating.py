@@ -8,6 +8,8 @@ from pathlib import Path
 import pytest
 
 from nodes.rooms import principals
+from nodes.rooms.client.routing import SenderIdentity
+from nodes.rooms.client.sender import Sender
 from ops.lists.list_options import ListOptions
 from ops.lists.requests import read_list
 from ops.services.imports.list_import import ListImport
@@ -194,7 +196,8 @@ def import_as_faculty(rows):
     actor = Actor.with_key(principals.faculty(1))
     job = ListImport(LocalImportLog(caller.log), caller.config, actor, TERM, listed, ImportOptions(replaces=None))
     assert job.plan().options.is_past_locked
-    job.send(job.prepare_submission(caller.sender), is_unattended=True)
+    sender = Sender(caller.config, SenderIdentity(principals.faculty(1)))
+    job.send(job.prepare_submission(sender), is_unattended=True)
 
 
 def test_faculty_continues_an_import_while_the_past_is_locked(office):
