@@ -68,7 +68,11 @@ class RoomlessSection(NamedTuple):
 
 @added_fields(
     "is_operator",
-    later=[("keeps_rooms", "follows_steps", "releasable", "exported"), ("roomless_sections",), ("books_around_dates",)],
+    later=[
+        ("keeps_rooms", "follows_steps", "releasable", "exported"),
+        ("roomless_sections",),
+        ("continued_id", "books_around_dates"),
+    ],
 )
 class ListContext(NamedTuple):
     """What the sender knows about a list and its term.
@@ -84,6 +88,7 @@ class ListContext(NamedTuple):
     exported: If the list is an export of this term, the keys of the bookings that stay as they are. A request with
         such a key is unchanged.
     roomless_sections: The list covers these sections, but not the rest of their faculties, even if they are `unclear`.
+    continued_id: The id of the import that this one continues. It matters only if that is in `history.unseated`.
     books_around_dates: Whether the sender sends `PreviewRow.elsewhere`, so that rows may get nearly free rooms.
     """
 
@@ -96,4 +101,5 @@ class ListContext(NamedTuple):
     releasable: Collection[str] | None = None
     exported: Collection[tuple[int, str]] | None = None
     roomless_sections: Collection[RoomlessSection] = frozenset()
+    continued_id: str = ""
     books_around_dates: bool = False
