@@ -50,10 +50,15 @@ def build_event_row(
     translate: Translations,
     bookings_max: int | None = None,
     reader: Reader = UNRESTRICTED,
+    *,
+    as_logged: bool = False,
 ) -> EventRow:
-    """Describe an event and, for a correction, those of its changes that match `subject`."""
+    """Describe an event and, for a correction, those of its changes that match `subject`.
+
+    Unless `as_logged` is set, the events of a booking around taken dates name all its meetings.
+    """
     actor = actor_in_words(history, event.seq, event.actor, translate)
-    headline = event_in_words(event, history, translate, reader)
+    headline = event_in_words(event, history, translate, reader, as_logged=as_logged)
     reason = event.body.get("reason") if event.request is None else history.steps_at(event.seq)[0].reason
     reason = reason if reader.may_read_event_reason(history, event.seq) else ""
     is_in_headline = event.type == "GrantsRevoked" and reason in (REVOKED, SIGNED_OUT)
@@ -65,7 +70,8 @@ def build_event_row(
     updates = [update for update in updates if update.room == subject.room] or updates
     changes = list(closure_updates_in_words(updates, translate, with_whole_term=True))
     numbers = list(subject.revised_requests(event.seq))
-    steps = [reader.view(history.booking_by_number(number)).step_at(event.seq) for number in numbers[:bookings_max]]
+    bookings = (history.booking_by_number(number).as_logged() for number in numbers[:bookings_max])
+    steps = [reader.view(booking).step_at(event.seq) for booking in bookings]
     changes += steps_in_words(steps, translate)
     # Readers look for a course or a room, so the changes replace the general headline.
     return EventRow(event, actor, changes or [headline], reason, len(numbers) - len(steps))
@@ -136,11 +142,16 @@ def steps_in_words(steps: Iterable[BookingStep], translate: Translations) -> Ite
 
 
 def event_in_words(
-    event: LogEvent, history: RequestHistory, translate: Translations, reader: Reader = UNRESTRICTED
+    event: LogEvent,
+    history: RequestHistory,
+    translate: Translations,
+    reader: Reader = UNRESTRICTED,
+    *,
+    as_logged: bool = False,
 ) -> str:
     """Describe an event in one sentence. Events of other applications are described only by their type."""
     if booking := history.booking_of_event(event.seq):
-        return _request_event_in_words(booking, translate)
+        return _request_event_in_words(booking.as_logged() if as_logged else booking, translate)
     describe = _DESCRIBERS.get(event.type, _describe_by_type)
     if reader.may_read_event_reason(history, event.seq):
         return describe(event, history, translate)

@@ -38,8 +38,12 @@ def result_reason_in_words(
     rooms_left_text = translate(f"reason.left{fitting}", count=sum(free_counts), rooms=rooms_left)
     requested_text = request_in_words(translate, reason.asked_classrooms, reason.asked_labs, reason.fit, calendar)
     sentences = [translate("reason.asked", rooms=requested_text)]
+    if reason.has_taken_dates:
+        sentences.append(translate("reason.around_taken_dates"))
     if reason.is_over_capacity:
-        return f"{sentences[0]} {translate('reason.over_capacity')}"
+        sentences.append(translate("reason.over_capacity"))
+    if reason.has_taken_dates or reason.is_over_capacity:
+        return " ".join(sentences)  # the number of free rooms did not decide it
     people = reason.fit.headcount if reason.fit and not (reason.asked_classrooms or reason.asked_labs) else 0
     if reason.code in (NOT_ENOUGH, FEWER):
         key, count = ("not_enough_seats", people - reason.seats) if people else ("not_enough", reason.missing)

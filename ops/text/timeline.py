@@ -13,7 +13,7 @@ from ops.text.requests import request_in_words
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
 from projections.rooms.domain.moment import Moment
-from projections.rooms.history.booking import DISMISSED, BookingStep
+from projections.rooms.history.booking import DISMISSED, Booking, BookingStep
 from projections.rooms.history.store import CONFIRMED, RequestHistory
 from projections.rooms.queries.effects import net_effect
 from projections.rooms.queries.request_schedules import schedule_of_booking
@@ -64,6 +64,12 @@ def step_sentences(step: BookingStep, translate: Translations, now: Moment | Non
     return [phrase if phrase.startswith(room_names) else phrase[0].upper() + phrase[1:] for phrase in phrases]
 
 
+def describe_rooms_around_taken_dates(booking: Booking, translate: Translations) -> str:
+    """Return a sentence with the dates of each room, for a booking that has a `completion_seq`."""
+    rooms = schedule_in_words(schedule_of_booking(booking), translate)
+    return f"{rooms}: {translate('story.around_taken_dates')}."
+
+
 def describe_lifecycle_steps(
     history: RequestHistory,
     number: int,
@@ -111,6 +117,8 @@ def describe_lifecycle_steps(
                 others = [translate(f"{section}.released", who=who, why=why)]
             case "Reinstated" | "Dismissed" | "TermClosed":
                 others = [translate(f"story.{step.kind.removeprefix('Term').lower()}", who=who, why=why)]
+        if step.kind == "Confirmed" and booking.completion_seq:
+            others.append(describe_rooms_around_taken_dates(step.after, translate))
         if person:
             signed = [translate("story.by", sentence=text.removesuffix("."), person=person) for text in signed]
         yield from (LifecycleStep(step.seq, step.ts_us, sentence) for sentence in (*signed, *others))

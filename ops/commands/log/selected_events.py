@@ -89,7 +89,7 @@ def _readable_rows(selection: EventSelection, seqs: Iterable[int]) -> Iterator[R
     reader = EventLogReader(selection.history)
     translate = get_translations("en")
     for event in filter(None, map(reader.event, seqs)):
-        row = build_event_row(event, selection.history, selection.subject, translate)
+        row = build_event_row(event, selection.history, selection.subject, translate, as_logged=True)
         # A correction may change thousands of bookings, which would not fit in one cell.
         for text in row.lines if event.type == "Corrected" else ["; ".join(row.lines)]:
             yield dict(zip(COLUMNS, (event.seq, event.ts_us, event.type, row.actor, text, row.reason), strict=True))

@@ -32,7 +32,7 @@ class StepExporter(EventExporter):
         if batch.first_seq > self._history.seq:
             self._history.apply(batch)
         for event in super().export_batch(batch):
-            if steps := self._history.steps_at(event["seq"]):
+            if steps := self._history.logged_steps_at(event["seq"]):
                 first, *others = steps
                 # The row of the proposal has already named the rooms that a confirmation grants.
                 changes = first.kind != "Confirmed" and "; ".join(step_in_words(first, get_translations("en")))

@@ -16,6 +16,7 @@ from projections.rooms.domain.placements import (
     Move,
     Placements,
     apply_moves,
+    initial_placements,
     meeting_periods,
     times_in_room,
     unchanged_meetings,
@@ -78,6 +79,10 @@ class _Reopening:
                     self._lifted_closures_by_seq.setdefault(seq, {})[room] = ending_times[room] & times
                 else:
                     ending_times[room] -= times
+        # The same for the closures of all terms, which also displace the classes that are booked afterwards.
+        self._lifted_closures = [
+            (seq, room, times) for seq, lifted in self._lifted_closures_by_seq.items() for room, times in lifted.items()
+        ]
         if in_all_terms:
             self._add_closures_of_other_terms(term, parts, scope)
 
@@ -97,16 +102,23 @@ class _Reopening:
                 times = other_calendar.convert_to_calendar(remaining_times, calendar) & scope
                 positions = positions_in(translate_room_mask(1 << change.room, other.catalog, term.catalog))
                 rooms = parts & set(term.catalog.names(tuple(positions)))
+                self._lifted_closures += [(change.seq, room, times) for room in rooms if times]
                 for seq, room in product(seqs_by_reason[self._reason_of(change.seq)], rooms):
                     if times and seq < change.seq:
-                        lifted_times = self._lifted_closures_by_seq.setdefault(seq, {})
-                        lifted_times[room] = lifted_times.get(room, NEVER) | times
+                        self._add_lifted_times(seq, room, times)
+
+    def _add_lifted_times(self, seq: int, room: str, times: Times) -> None:
+        lifted_times = self._lifted_closures_by_seq.setdefault(seq, {})
+        lifted_times[room] = lifted_times.get(room, NEVER) | times
 
     def _reason_of(self, seq: int) -> str:
         summary = self._history.event_summary(seq)
         return "" if summary is None else str(dict(summary.body).get("reason", ""))
 
     def changes_for_section(self, booking: Booking) -> Iterator[Change | PlacementChange]:
+        for closing_seq, closed_room, closed_times in self._lifted_closures:
+            if closing_seq < booking.completion_seq:
+                self._add_lifted_times(booking.completion_seq, closed_room, closed_times)
         seqs = [seq for seq in reversed(booking.revision_seqs) if seq in self._lifted_closures_by_seq]
         if not seqs or booking.ended_seq:
             return
@@ -125,7 +137,7 @@ class _Reopening:
     def _build_moves_to_former_rooms(self, booking: Booking, closing_seqs: Sequence[int]) -> Iterator[Move]:
         remaining_placements = booking.placements
         for seq in closing_seqs:
-            old_placements = booking.at(seq - 1).placements
+            old_placements = _placements_before(booking, seq)
             new_placements = booking.at(seq).placements
             returned_times = _times_back_in_earlier_rooms(booking, seq)
             for room, old_times, as_lab in old_placements:
@@ -157,7 +169,7 @@ class _Reopening:
         """Give an exam the rooms that it left in a closure, including those that its new rooms made unnecessary."""
         placements = booking.placements
         for seq in closing_seqs:
-            old = booking.at(seq - 1).placements
+            old = _placements_before(booking, seq)
             new = booking.at(seq).placements
             lost = {
                 each: self._still_suitable_times(booking, seq, each.room, each.times - times_in_room(new, each.room))
@@ -222,16 +234,23 @@ class _Reopening:
             self._unavailable_times_by_room[part] = self._unavailable_times_by_room.get(part, NEVER) | times
 
 
+def _placements_before(booking: Booking, seq: int) -> Placements:
+    """Return the rooms that event `seq` changed. A class booked around taken dates wanted its room on all dates."""
+    if seq == booking.completion_seq:
+        return initial_placements(booking.proposed_rooms, booking.at(seq).hours)
+    return booking.at(seq - 1).placements
+
+
 def _times_back_in_earlier_rooms(booking: Booking, seq: int) -> Times:
     """Return when a section has since returned to a room that it had left before event `seq`.
 
     If two closures displaced it in turn, the second reopening must not send it back to its temporary room.
     """
-    states = booking.at(seq - 1), booking.at(seq)
+    placements_at_closure = (*_placements_before(booking, seq), *booking.at(seq).placements)
     returned_times = NEVER
     for earlier_seq in (each for each in booking.revision_seqs if each < seq):
-        for room, times, _ in booking.at(earlier_seq - 1).placements:
-            times_at_closure = union(times_in_room(state.placements, room) for state in states)
+        for room, times, _ in _placements_before(booking, earlier_seq):
+            times_at_closure = union(each.times for each in placements_at_closure if each.room == room)
             returned_times |= (times & times_in_room(booking.placements, room)) - times_at_closure
     return returned_times
 

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from itertools import chain
+
 from ops.text.reasons import HOURS_CHANGED, IMPORT_UNDONE, MOVED_FOR_LIST, ROW_CHANGED
 from projections.rooms.domain.periods import ALWAYS, Times, union
 from projections.rooms.domain.requested_dates import seats_during
-from projections.rooms.domain.taken_dates import AROUND_TAKEN_DATES
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.term_bookings import RoomSources
@@ -27,9 +28,12 @@ def read_room_sources(history: RequestHistory, term: str) -> dict[int, RoomSourc
 
 
 def _trace_rooms(booking: Booking, closure_seqs: set[int]) -> RoomSources:
-    sources = RoomSources(imported=frozenset(room for room, _, _ in booking.at(booking.number).placements))
+    planned_rooms = frozenset(chain(*booking.proposed_rooms))
+    first_rooms = frozenset(room for room, _, _ in booking.at(booking.number).placements)
+    # Substitutes count as they would if their dates had been taken after the import.
+    sources = RoomSources(imported=planned_rooms, by_closure=first_rooms - planned_rooms)
     undoable: list[tuple[BookingStep, RoomSources]] = []
-    for step in map(booking.step_at, booking.revision_seqs):
+    for step in map(booking.step_at, booking.correction_seqs):
         if step.before.placements == step.after.placements and _named_room(step.before) == _named_room(step.after):
             continue
         is_closure = step.seq in closure_seqs
@@ -103,4 +107,4 @@ def _named_room(booking: Booking) -> int | None:
 
 
 def is_by_import(step: BookingStep) -> bool:
-    return step.reason in (ROW_CHANGED, HOURS_CHANGED, IMPORT_UNDONE, MOVED_FOR_LIST, AROUND_TAKEN_DATES)
+    return step.reason in (ROW_CHANGED, HOURS_CHANGED, IMPORT_UNDONE, MOVED_FOR_LIST)

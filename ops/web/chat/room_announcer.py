@@ -28,6 +28,7 @@ from ops.cluster.sign_in_codes import web_directory
 from ops.text.amendments import summarize_meetings
 from ops.text.dates import booked_times_in_words, dates_in_words
 from ops.text.events import request_event_key
+from ops.text.timeline import describe_rooms_around_taken_dates
 from ops.text.translations import LANGUAGES, Translations, get_translations
 from ops.web.chat.program_schedule import format_rooms_with_building
 from ops.web.live.log_follower import LogFollower
@@ -177,6 +178,8 @@ class RoomAnnouncer:
         """Return the announcement of an event for each affected group."""
         if event.type == "TermClosed":
             return {NOTICES: translate("chat.told.TermClosed", term=event.body["term"])}
+        if self._follower.history.is_completion(event.seq):
+            return {}  # the booking's confirmation has named its rooms on all dates
         if event.type == "Corrected":
             return self._correction_announcements(event, translate)
         [step] = self._follower.history.steps_at(event.seq)
@@ -189,8 +192,10 @@ class RoomAnnouncer:
         key, day = request_event_key(booking, translate)
         name = _section_name_with_title(booking)
         times = booked_times_in_words(schedule.when, translate)
-        line = translate(f"chat.told.{key}", program=name, rooms=rooms, when=times, day=day)
-        return {booking.program: self._compose_announcement(term, [line], translate)}
+        lines = [translate(f"chat.told.{key}", program=name, rooms=rooms, when=times, day=day)]
+        if event.type == "Confirmed" and booking.completion_seq:
+            lines.append(describe_rooms_around_taken_dates(booking, translate))
+        return {booking.program: self._compose_announcement(term, lines, translate)}
 
     def _correction_announcements(self, event: LogEvent, translate: Translations) -> Mapping[str, str]:
         """Return a message for each program whose rooms or meeting times a correction changed."""

@@ -10,11 +10,13 @@ from ops.text.actors import person_in_words, role_in_words
 from ops.text.amendments import summarize_meetings
 from ops.text.dates import booked_times_in_words, date_range_in_words, meeting_in_words, timestamp_in_words
 from ops.text.effects import effect_sentences, meeting_changes_in_words
+from ops.text.placements import placements_in_words
 from ops.text.reasons import translated_reason
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
 from ops.web.views.own_bookings import reason_for_owner
 from projections.rooms.domain.catalog import positions_in
+from projections.rooms.domain.dated_times import RoomPlacement
 from projections.rooms.domain.effects import BookingEffect, BookingState, Meetings
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.periods import NEVER, Times
@@ -50,6 +52,9 @@ def describe_notice(
         lines += _describe_change(notice.change, now, translate, is_personal=is_personal)
     else:
         room_lines = _describe_all_rooms(before if has_ended else after, now, translate)
+        if after.completion_seq and not has_ended:
+            coming_times = without_ended_meetings(after.to_state(), now).meetings
+            room_lines = _describe_rooms_by_date(after, coming_times, translate)
         lines += room_lines or [translate("mail.where", rooms=rooms)]
     if notice.kind == notices.APPROVED and after.revision_seqs:
         change = BookingStep(after.at(after.confirmed_seq), after)
@@ -97,6 +102,16 @@ def _describe_all_rooms(booking: Booking, now: Moment, translate: Translations) 
     return lines
 
 
+def _describe_rooms_by_date(booking: Booking, times: Times, translate: Translations) -> list[str]:
+    """List the rooms of the meetings at `times`, and those without one. No other notice names a new booking's."""
+    state = booking.to_state()
+    times_by_room = state.rooms_during(times)
+    placements = [RoomPlacement(room.id, state.dated_times(each)) for room, each in times_by_room.items()]
+    unplaced = state.dated_times(times & booking.unplaced_times)
+    phrases = placements_in_words(placements, unplaced if unplaced.times else None, translate)
+    return [translate("mail.where", rooms=phrase) for phrase in phrases]
+
+
 def _group_meetings_by_rooms(state: BookingState) -> dict[tuple[str, ...], Times]:
     groups: dict[tuple[str, ...], Times] = {(): state.meetings}
     for room, room_times in state.rooms_during(state.meetings).items():
@@ -125,7 +140,10 @@ def _describe_handover(notice: Notice, now: Moment, translate: Translations) -> 
         when = booked_times_in_words(after.dated_times(notice.gained), translate)
         rooms = abbreviate_room_ids([room.id for room in after.to_state().rooms_during(notice.gained)])
         lines.append(translate("mail.what.now_teaches", when=when, term=after.term.name))
-        lines.append(translate("mail.where", rooms=rooms or translate("effects.no_room")))
+        if after.completion_seq:
+            lines += _describe_rooms_by_date(after, notice.gained, translate)
+        else:
+            lines.append(translate("mail.where", rooms=rooms or translate("effects.no_room")))
     # The meetings that the instructor keeps may have changed too.
     if all(without_ended_meetings(booking.to_state(), now).meetings for booking in (before, after)):
         handed_over = notice.gained | notice.lost

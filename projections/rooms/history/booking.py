@@ -31,10 +31,15 @@ from projections.rooms.policies.base import RoomSelection
 
 DISMISSED: Final = "Dismissed"
 """The kind of step in which a correction dismissed a denied request."""
+COMPLETED: Final = "Completed"
+"""The kind of step of a `Booking.completion_seq`. It changes nothing, and no timeline has it."""
 
 
 class Booking:
     """A request and its rooms after event `seq`. Most values are computed on demand, so it is cheap to create.
+
+    A booking around taken dates is logged for a few days only, and then completed by a correction. Here it has all its
+    meetings and their rooms from its first event on, so that no reader takes that correction for a change.
 
     row            its handle for `RequestHistory.booking`
     number         the event that proposed rooms or denied it. Unlike a transaction id, it is never reused
@@ -63,6 +68,17 @@ class Booking:
     def at(self, seq: int) -> Booking:
         """Return this booking after another event. Before its own first event, it has its original values."""
         return Booking(self.history, self.row, seq)
+
+    def as_logged(self) -> Booking:
+        """Return this booking for a reader of the raw log, to whom its completion is an ordinary correction."""
+        return _LoggedBooking(self.history, self.row, self.seq)
+
+    @property
+    def _version_seq(self) -> int:
+        """The event after which to read its values and rooms."""
+        if self.seq > self.history.answered[self.row]:
+            return self.seq
+        return self.completion_seq or self.seq
 
     # -- who asked for what
 
@@ -126,7 +142,7 @@ class Booking:
     @property
     def parameters(self) -> RequestParameters:
         if self._parameters is None:
-            self._parameters = self.history.parameters_at(self.row, self.seq)
+            self._parameters = self.history.parameters_at(self.row, self._version_seq)
         return self._parameters
 
     @property
@@ -206,10 +222,24 @@ class Booking:
         return self.history.dismissal_seq_at(self.row, self.seq)
 
     @property
+    def completion_seq(self) -> int:
+        """The correction that was logged with its confirmation, because its room is taken on some dates, or 0."""
+        return self.history.completion_seq(self.row)
+
+    @property
     def revision_seqs(self) -> list[int]:
-        """The corrections that moved or amended it, oldest first."""
+        """Its completion and its corrections, oldest first. Without any, it has the proposed rooms at all its times."""
         versions = self.history.versions.get(self.row)
-        return [version.seq for version in versions[1:] if version.seq <= self.seq] if versions else []
+        if not versions:
+            return []
+        last_seq = self._version_seq
+        return [version.seq for version in versions[1:] if version.seq <= last_seq]
+
+    @property
+    def correction_seqs(self) -> list[int]:
+        """The corrections that moved or amended it after it was booked, oldest first."""
+        seqs = self.revision_seqs
+        return seqs[1:] if seqs and self.completion_seq else seqs
 
     @property
     def release(self) -> events.Released | None:
@@ -250,7 +280,7 @@ class Booking:
 
     @property
     def placements(self) -> Placements:
-        return self.history.placements(self.row, self.seq)
+        return self.history.placements(self.row, self._version_seq)
 
     @property
     def past_placements(self) -> Placements:
@@ -266,7 +296,7 @@ class Booking:
         return meetings_after(moment, self.hours, calendar)
 
     def times_in(self, position: int) -> Times:
-        return self.history.placed_times(self.row, position, self.seq)
+        return self.history.placed_times(self.row, position, self._version_seq)
 
     def dated_times(self, times: Times) -> DatedTimes:
         return DatedTimes(times, self.hours, self.calendar)
@@ -326,12 +356,23 @@ class Booking:
 
         `with_term_changes` adds the later changes of its term's dates and room list.
         """
-        seqs = {self.number, self.answered_seq, self.ended_seq, self.dismissed_seq, *self.revision_seqs}
+        seqs = {self.number, self.answered_seq, self.ended_seq, self.dismissed_seq, *self.correction_seqs}
         for reinstatement in self.history.reinstatements.get(self.row, ()):
             seqs.update((reinstatement.released_seq, reinstatement.seq))
         if with_term_changes:
             seqs.update(self.term.date_change_seqs, self.term.catalog_change_seqs)
         return [self.step_at(seq) for seq in sorted(seqs) if self.number <= seq <= self.seq]
+
+
+class _LoggedBooking(Booking):
+    __slots__ = ()
+
+    def at(self, seq: int) -> Booking:
+        return _LoggedBooking(self.history, self.row, seq)
+
+    @property
+    def completion_seq(self) -> int:
+        return 0
 
 
 class BookingStep(NamedTuple):
@@ -346,8 +387,11 @@ class BookingStep(NamedTuple):
 
     @property
     def kind(self) -> str:
-        """The type of the event, such as `Confirmed`, `Corrected` or `TermClosed`, or DISMISSED."""
-        return DISMISSED if self.seq == self.after.dismissed_seq else self.after.history.event_type(self.seq)
+        """The type of the event, such as `Confirmed`, `Corrected` or `TermClosed`, or DISMISSED or COMPLETED."""
+        event_type = self.after.history.event_type(self.seq)
+        if event_type == "Corrected" and self.seq == self.after.completion_seq:
+            return COMPLETED
+        return DISMISSED if self.seq == self.after.dismissed_seq else event_type
 
     @property
     def ts_us(self) -> int:

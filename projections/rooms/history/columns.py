@@ -34,6 +34,7 @@ from projections.rooms.domain.placements import (
     times_in_room,
 )
 from projections.rooms.domain.requirements import ANY
+from projections.rooms.domain.taken_dates import AROUND_TAKEN_DATES
 from projections.rooms.domain.transaction_ids import KEY_BYTES, request_id_key, request_id_of, transaction_id_of
 from projections.rooms.history.parameter_table import ParameterTable
 from projections.rooms.history.records import (
@@ -356,6 +357,17 @@ class RequestColumns:
             if at is None or version.seq <= at:
                 seq = (seq or version.seq) if (self.wishes[version.wish].fit or ANY).is_cancelled else 0
         return seq
+
+    def completion_seq(self, row: int) -> int:
+        """Return the correction that completed a booking around taken dates (see `substitute_rooms`), or 0."""
+        seq = self.answered[row] + 1
+        if row not in self._rows_by_correction.get(seq, ()):
+            return 0
+        summary = self.event_summary(seq) if seq <= len(self.subjects) else None  # another thread may be applying it
+        if summary is None or ("reason", AROUND_TAKEN_DATES) not in summary.body:
+            return 0
+        # A person may type the same reason, but only the primary logs a correction together with a confirmation.
+        return seq if self.hash_of(seq) == self.hash_of(seq - 1) else 0
 
     def result_of(self, row: int) -> str:
         """Return a request's result as it is reported. A booking whose meetings were all cancelled is RELEASED."""

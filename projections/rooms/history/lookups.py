@@ -159,7 +159,7 @@ class HistoryLookups(RoomOccupants):
         return [Booking(self, row, seq) for row in rows]
 
     def revised_bookings(self, term: str, at: int | None = None) -> list[Booking]:
-        """Return a term's bookings that a correction has moved or amended, oldest first."""
+        """Return a term's bookings that have `revision_seqs`, oldest first."""
         bookings = (self.booking(row, at) for row in sorted(self.versions) if self.term_of(row) == term)
         return [booking for booking in bookings if booking.revision_seqs]
 
@@ -196,6 +196,15 @@ class HistoryLookups(RoomOccupants):
     def steps_at(self, seq: int) -> list[BookingStep]:
         """Return the step of each booking that event `seq` names."""
         return [self.booking(row).step_at(seq) for row in sorted(self.rows_at(seq))]
+
+    def logged_steps_at(self, seq: int) -> list[BookingStep]:
+        """Like `steps_at`, for readers of the raw log; see `Booking.as_logged`."""
+        return [self.booking(row).as_logged().step_at(seq) for row in sorted(self.rows_at(seq))]
+
+    def is_completion(self, seq: int) -> bool:
+        """Return whether an event is the correction that belongs to a new booking; see `Booking.completion_seq`."""
+        follows_confirmation = seq > 1 and self.event_type(seq - 1) == "Confirmed"
+        return follows_confirmation and self.completion_seq(self.subjects[seq - 2]) == seq
 
     def reopening_steps(self, seq: int) -> Iterator[BookingStep]:
         """Yield a step for each dismissed denial that returns at event `seq`, the first of an import's undo."""

@@ -205,7 +205,7 @@ class AllocationHistory:
         periods: list[Allocation] = []
         for booking in self._bookings_near(term_history, position):
             versions = room_versions(booking)
-            if len(versions) == 1:
+            if len(versions) == 1 and not booking.revision_seqs:
                 periods += [self._build_allocation(booking)] if versions[0].overlapping(position) else []
                 continue
             start_versions: dict[int, RoomVersion] = {}
@@ -325,7 +325,8 @@ class AllocationHistory:
             allocation.weeks = week_texts(requirements.weeks) if requirements.weeks else ()
             allocation.group, allocation.also = requirements.group or None, requirements.also
         if revision_seqs := booking.revision_seqs:
-            allocation.corrected = history.ts_us(revision_seqs[-1])
+            if correction_seqs := booking.correction_seqs:
+                allocation.corrected = history.ts_us(correction_seqs[-1])
             placements = schedule_of_booking(booking.at(history.seq), self._today).placements
             if any(dated_times.stored != Times.of(dated_times.hours) for _, dated_times in placements):
                 allocation.placements = tuple(placements)

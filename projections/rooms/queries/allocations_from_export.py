@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from projections.rooms.domain.taken_dates import AROUND_TAKEN_DATES
 from projections.rooms.queries.allocations import CLOSED, CONFIRMED, RELEASED, Allocation
 from projections.rooms.queries.placements_from_export import ExportedPlacements
 
@@ -76,6 +77,7 @@ class AllocationsFromExport:
             case "Corrected" if self._placements_by_term[body["term"]].needs_placements(body, self._active_allocations):
                 self._placements_by_term[body["term"]].correct(body, self._active_allocations, event["ts"])
                 self._update_cancellations(event)
+                self._unmark_completed_booking(event)
             case "Corrected":
                 changes_by_transaction: dict[Transaction, dict[str, Mapping[str, Any]]] = {}
                 for change in body["changes"]:
@@ -119,6 +121,14 @@ class AllocationsFromExport:
             else:
                 allocation.state = CONFIRMED
                 allocation.ended = allocation.ended_by = allocation.reason = None
+
+    def _unmark_completed_booking(self, event: Mapping[str, Any]) -> None:
+        """A correction that belongs to a new booking (`Booking.completion_seq`) does not make it a corrected one."""
+        if event["body"].get("reason") == AROUND_TAKEN_DATES:
+            for transaction in map(_transaction_key, event["body"].get("amendments", ())):
+                allocation = self._active_allocations[transaction]
+                if (allocation.seq + 1, allocation.hash) == (event["seq"], event["hash"]):
+                    allocation.corrected = None
 
     def _rename(self, term: str, names: Mapping[str, str]) -> None:
         if not names:

@@ -60,6 +60,7 @@ class EventFilter:
     def matches(self, seq: int) -> bool:
         history = self._history
         if booking := history.booking_of_event(seq):
+            booking = booking.as_logged()
             return self._is_candidate(booking) and self._matches_request_event(booking) and self._matches_past(booking)
         note = history.event_summary(seq)
         assert note is not None, "an event of no request has a summary"
@@ -83,7 +84,7 @@ class EventFilter:
 
     def revised_requests(self, seq: int) -> Iterator[int]:
         """Yield the numbers of the requests that correction `seq` changed in a way that matches."""
-        for step in self._history.steps_at(seq) if self._history.event_summary(seq) else ():
+        for step in self._history.logged_steps_at(seq) if self._history.event_summary(seq) else ():
             if self._is_candidate(step.after) and self._matches_revision(step) and self._matches_past(step.after):
                 yield step.after.number
 

@@ -189,7 +189,7 @@ def _occupant_sort_key(occupant: BlockingRequest) -> tuple[Hours, int]:
     return occupant.hours, occupant.request
 
 
-@added_fields("is_planned", later=[("is_over_capacity",), ("seats",)])
+@added_fields("is_planned", later=[("is_over_capacity",), ("seats",), ("has_taken_dates",)])
 class ResultExplanation(NamedTuple):
     """The explanation of a result: the rooms that were requested, free and granted.
 
@@ -208,6 +208,7 @@ class ResultExplanation(NamedTuple):
     - `is_planned`: whether the sender chose the room: a user, or the plan of an import
     - `is_over_capacity`: whether an operator chose it although it has too few seats. Free rooms are then of any size
     - `seats`: for a spread request, the seats that it got, or the most that were free. If too few, `missing` is 1
+    - `has_taken_dates`: whether it got a room that was taken on some of its dates. That room does not count as free
     """
 
     code: str
@@ -230,6 +231,7 @@ class ResultExplanation(NamedTuple):
     is_planned: bool = False
     is_over_capacity: bool = False
     seats: int = 0
+    has_taken_dates: bool = False
 
 
 def build_explanation(chronicle: RequestHistory, number: int) -> ResultExplanation:
@@ -244,7 +246,8 @@ def build_explanation(chronicle: RequestHistory, number: int) -> ResultExplanati
     allowed_rooms = catalog.rooms_open_to(faculty_id)
     occupancy = Occupancy(chronicle, term, number - 1)
     granted_rooms = catalog.mask(chain.from_iterable(booking.proposed_rooms))
-    if any(use.rooms & granted_rooms for use in occupancy.conflicting_uses(hours)):
+    has_taken_dates = bool(booking.completion_seq)
+    if not has_taken_dates and any(use.rooms & granted_rooms for use in occupancy.conflicting_uses(hours)):
         occupancy.other_uses = []  # an older release decided without regard to other terms
     vacant_rooms = catalog.every & ~(occupancy.occupied_during(hours) | term.closed_rooms_during(number - 1, hours))
     free_rooms = vacant_rooms & allowed_rooms
@@ -310,6 +313,7 @@ def build_explanation(chronicle: RequestHistory, number: int) -> ResultExplanati
         is_planned=planned_selection is not None,
         is_over_capacity=parameters.policy == OVER_CAPACITY,
         seats=seats,
+        has_taken_dates=has_taken_dates,
     )
 
 

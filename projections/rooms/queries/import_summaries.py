@@ -48,7 +48,7 @@ def find_import_start(history: RequestHistory, logged: LoggedImport) -> int | No
 
 
 def summarize_import(history: RequestHistory, logged: LoggedImport) -> ImportSummary:
-    steps = [step for seq in logged.seqs for step in history.steps_at(seq)]
+    steps = [step for seq in logged.seqs if not history.is_completion(seq) for step in history.steps_at(seq)]
     changes = set()
     for step in steps:
         kind, booking = step.kind, step.after

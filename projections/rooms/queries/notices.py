@@ -98,7 +98,7 @@ def find_notices(history: RequestHistory, first_seq: int, last_seq: int) -> dict
 def may_affect_notices(history: RequestHistory, seq: int) -> bool:
     """Return whether an event can cause, alter or cancel a notice. Most programs' requests cannot."""
     if (event_type := history.event_type(seq)) in _CHANGE_EVENTS:
-        return True
+        return not history.is_completion(seq)
     if history.has_owner(seq) or (event_type in NEW_BOOKING_EVENTS and history.is_in_term_with_instructors(seq)):
         return True
     return event_type == "Confirmed" and history.concerns_replacement(seq)

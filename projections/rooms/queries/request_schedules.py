@@ -126,12 +126,12 @@ def past_placements_of(history: RequestHistory, request: int) -> list[RoomPlacem
 def revisions_of(history: RequestHistory, request: int) -> list[Revision]:
     """Return the corrections that moved or amended a request, oldest first."""
     booking = history.booking_by_number(request)
-    return [_build_revision(booking.step_at(seq)) for seq in booking.revision_seqs]
+    return [_build_revision(booking.step_at(seq)) for seq in booking.correction_seqs]
 
 
 def revisions_at(history: RequestHistory, seq: int) -> list[Revision]:
     """Return the effect of event `seq` on each request that it moved or amended, in the order of its moves."""
-    steps = {step.after.row: step for step in history.steps_at(seq) if step.kind == "Corrected"}
+    steps = {step.after.row: step for step in history.logged_steps_at(seq) if step.kind == "Corrected"}
     rows = dict.fromkeys((*(move.row for move in history.moves_at(seq)), *steps))
     return [_build_revision(steps[row]) for row in rows]
 

@@ -255,7 +255,7 @@ class RequestQuery:
             ended=None if end is None else EndEvent(end.seq, end.ts_us, end.actor, end.reason),
             fit=parameters.fit,
             now=room_ids_of(booking, today) if booking.revision_seqs else None,
-            corrections=list(_corrections(booking)) if booking.revision_seqs else (),
+            corrections=list(_corrections(booking)) if booking.correction_seqs else (),
         )
 
     def _event_time(self, seq: int) -> EventTime:
@@ -264,7 +264,7 @@ class RequestQuery:
 
 def _corrections(booking: Booking) -> Iterator[CorrectionEvent]:
     ids = booking.term.catalog.ids
-    for step in map(booking.step_at, booking.revision_seqs):
+    for step in map(booking.step_at, booking.correction_seqs):
         for _, _, room, destination in step.moves:
             room_id, to_id = "" if room is None else ids[room], None if destination is None else ids[destination]
             yield CorrectionEvent(step.seq, step.ts_us, step.actor, step.reason or "", room_id, to_id)

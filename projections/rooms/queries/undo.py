@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
+from itertools import filterfalse
 from typing import NamedTuple, TypeAlias
 
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, PlacementChange, RoomPeriod
@@ -46,6 +47,10 @@ class MeetingsEnded(UndoRefused):
     """Raised if a correction can be undone only together with meetings that have ended since."""
 
 
+class PartOfBooking(UndoRefused):
+    """Raised for the correction that completes a new booking. Without it, only the first few meetings would remain."""
+
+
 _ClosureScopes: TypeAlias = Mapping[int, tuple[bool, Times]]
 """For each room, whether undo closes or reopens it, and at which times."""
 
@@ -71,8 +76,11 @@ class _Reversal(NamedTuple):
 
 
 def last_correction(history: RequestHistory, actor: str | None = None, person: Attribution | None = None) -> int | None:
-    """Return the latest `Corrected` event, optionally only of one actor such as `operator:ana`, and of one person."""
-    for seq in history.event_seqs(types=[Corrected.__name__]):
+    """Return the latest `Corrected` event, optionally only of one actor such as `operator:ana`, and of one person.
+
+    The correction that is part of a new booking does not count.
+    """
+    for seq in filterfalse(history.is_completion, history.event_seqs(types=[Corrected.__name__])):
         note = history.event_summary(seq)
         if note and actor in (None, note.actor) and (person is None or is_made_by(history, seq, person)):
             return seq
@@ -105,6 +113,12 @@ def inverse_of(
     note = history.event_summary(seq) if 0 < seq <= history.seq else None
     if note is None or note.type != Corrected.__name__:
         raise UndoRefused(f"event {seq} is not a correction")
+    if history.is_completion(seq):
+        name = history.steps_at(seq)[0].after.name
+        raise PartOfBooking(
+            f"event {seq} is part of the booking of {name}, and cannot be undone alone; "
+            "release the booking, or move its meetings to other rooms"
+        )
     term = history.terms[dict(note.body)["term"]]
     if term.closed_seq is not None:
         raise UndoRefused(f"term {term.name} was closed by event {term.closed_seq}", term.closed_seq)

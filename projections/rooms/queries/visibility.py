@@ -178,6 +178,10 @@ class _VisibleBooking(Booking):
         return _VisibleStep(self.at(seq - 1), self.at(seq))
 
     @property
+    def completion_seq(self) -> int:
+        return self._complete.completion_seq
+
+    @property
     def parameters(self) -> RequestParameters:
         if self._parameters is None:
             parameters = self._complete.parameters

@@ -43,7 +43,7 @@ def find_room_reasons(history: RequestHistory, number: int, room: str) -> list[R
     else:
         reasons = _Decision(history, booking, position).reasons()
     latest = booking.at(history.seq)
-    for step in map(latest.step_at, latest.revision_seqs):
+    for step in map(latest.step_at, latest.correction_seqs):
         if any(move.to == position for move in step.moves):
             reasons.append(RoomReason("moved_in", seq=step.seq))
         elif any(move.room == position for move in step.moves):
@@ -66,7 +66,10 @@ class _Decision:
     def reasons(self) -> list[RoomReason]:
         choice = self._named_choice()
         if self._position in self._given:
-            return [RoomReason("given"), *choice]
+            taken_dates = self._unavailability() if self._booking.completion_seq else ()
+            return [RoomReason("given"), *taken_dates, *choice]
+        if self._booking.times_in(self._position):
+            return [RoomReason("given")]  # as a substitute
         obstacles = [*self._unsuitability(), *self._unavailability()]
         if obstacles or choice:
             return obstacles + choice

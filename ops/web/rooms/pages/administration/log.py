@@ -121,7 +121,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: L
             proof=verifier.worst_result(),
             is_proving=verifier.is_verifying,
             verify_command=_format_verify_command(verifier),
-            may_undo=principal_for_undo(current_user(request), follower.history, seq) is not None,
+            may_undo=_may_undo(request, follower, seq),
             import_id=_undoable_import_id(request, follower, seq),
         )
 
@@ -151,6 +151,11 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: L
         PageRoute(f"{PATH}.{XLSX}", download_moves, Access.STAFF),
         PageRoute(f"{PATH}/comprobar", start_verification, Access.STAFF, methods=["POST"]),
     ]
+
+
+def _may_undo(request: Request, follower: LogFollower, seq: int) -> bool:
+    history = follower.history
+    return not history.is_completion(seq) and principal_for_undo(current_user(request), history, seq) is not None
 
 
 def _undoable_import_id(request: Request, follower: LogFollower, seq: int) -> str | None:
@@ -215,7 +220,7 @@ async def _room_map_at_event(
     changed_rooms, sentences = _room_state_changes(follower, room_map, seq, translate)
 
     history = follower.history
-    steps = list(map(reader.view_step, history.steps_at(seq)))
+    steps = list(map(reader.view_step, history.logged_steps_at(seq)))
     updates = list(closure_updates(history, term, seq))
     moves = [move for revision in revisions_at(history, seq) for move in revision.moves]
     changed_rooms.update(update.room for update in updates)

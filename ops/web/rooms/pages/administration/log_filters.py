@@ -66,7 +66,10 @@ class LogFilters:
             return []
         seqs = self._seqs_on_logged_date()
         end = seqs.stop if before is None else min(before, seqs.stop)
-        shown_seqs = filter(self._is_event_shown, self.selection.newest_first(seqs.start - 1, max(end - 1, 0)))
+        matching_seqs = self.selection.newest_first(seqs.start - 1, max(end - 1, 0))
+        shown_seqs: Iterator[int] = filter(self._is_event_shown, matching_seqs)
+        if not self.values["tipo"]:
+            shown_seqs = (seq - 1 if self._history.is_completion(seq) else seq for seq in shown_seqs)
         reader = EventLogReader(self._history)
         events = map(reader.event, islice(shown_seqs, limit))
         return [event for event in events if event]
@@ -85,6 +88,7 @@ class LogFilters:
         """Return whether a matching event has a line.
 
         Unless a type is chosen, a booking has only that of its answer, and an import that of its first event.
+        A booking's completion stands for its answer, because it may be the only event that matches a room or date.
         """
         if self.values["tipo"]:
             return True
@@ -94,6 +98,8 @@ class LogFilters:
         if (booking := history.booking_of_event(seq)) is None:
             return history.event_type(seq) not in _HIDDEN_TYPES
         if booking.number in self._summarized_seqs and seq == booking.answered_seq:
+            return False
+        if seq < booking.completion_seq and self.selection.matches_ignoring_kind(booking.completion_seq):
             return False
         answer_seq = booking.at(history.seq).answered_seq
         has_later_answer = answer_seq > seq and history.event_summary(answer_seq) is None
