@@ -73,7 +73,7 @@ from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.events import Corrected
 from projections.rooms.queries.effects import effects_of_event
 from projections.rooms.queries.placements import PlacementQuery
-from projections.rooms.queries.undo import MeetingsEnded, UndoRefused, is_made_by, meetings_ended_since
+from projections.rooms.queries.undo import MeetingsEnded, PartOfBooking, UndoRefused, is_made_by, meetings_ended_since
 
 
 def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandSender) -> Sequence[PageRoute]:
@@ -198,6 +198,8 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
         except MeetingsEnded:
             origin = origin._replace(whole_term_url=whole_term_url)
             return _render_refusal_page(request, origin, translate("preview.undo_ended"))
+        except PartOfBooking:
+            return _render_refusal_page(request, origin, translate("preview.undo_part_of_booking"))
         except UndoRefused as refusal:
             later_event = follower.log.event(refusal.conflict or seq)
             assert later_event is not None, "the conflict is an event of the same history"
