@@ -14,7 +14,7 @@ from projections.rooms.domain.placements import times_in_room
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, RequestHistory
 from projections.rooms.planning.term_bookings import MeetingsByBooking
-from projections.rooms.planning.trial.seating import find_shortages, meetings_to_seat
+from projections.rooms.planning.trial.seating import meetings_to_seat
 
 
 def read_unseated_meetings(
@@ -40,13 +40,20 @@ def _import_id(history: RequestHistory, seq: int) -> str:
 
 
 def _unseated_times(history: RequestHistory, booking: Booking, import_id: str) -> Times:
-    if booking.state != CONFIRMED:
-        return NEVER
-    after = booking.to_state()
-    if not any(find_shortages(after, ALWAYS)):
+    if booking.state != CONFIRMED or not _may_lack_seats(booking):
         return NEVER
     first_seq = min(seq for seq in booking.revision_seqs if _import_id(history, seq) == import_id)
-    return meetings_to_seat(booking.at(first_seq - 1).to_state(), after)
+    return meetings_to_seat(booking.at(first_seq - 1).to_state(), booking.to_state())
+
+
+def _may_lack_seats(booking: Booking) -> bool:
+    """This quick test ignores dates. It spares a repeated list the exact one for most of its changed classes."""
+    requirements = booking.requirements
+    if requirements.headcount or booking.unplaced_times:
+        return True
+    highest = max((requirements.seats, *(seats for _, seats in requirements.earlier_seats)))
+    rooms = booking.term.catalog.rooms
+    return any(0 < rooms[room].seats < highest for room, _, _ in booking.placements)
 
 
 def _times_vacated_after(history: RequestHistory, term: str, seq: int) -> Times:

@@ -45,7 +45,7 @@ def meetings_to_seat(before: BookingState, after: BookingState) -> Times:
     return union(times - times_in_room(before.placements, room) for room, times, _ in after.placements)
 
 
-def find_shortages(booking: BookingState, scope: Times) -> Iterator[Shortage]:
+def _find_shortages(booking: BookingState, scope: Times) -> Iterator[Shortage]:
     """Yield the meetings in `scope` that lack a room or seats."""
     requirements = booking.requirements
     meetings = booking.meetings & scope
@@ -82,7 +82,7 @@ class ClassSeating:
         remaining = date_scope(self._term.calendar, self._dry_run.since).times
         shortages: list[Shortage] = []
         for key, times in bookings.items():
-            shortages += find_shortages(self._dry_run.booking(*key), times & remaining)
+            shortages += _find_shortages(self._dry_run.booking(*key), times & remaining)
         # Meetings without any room go first. Then large classes, which have the fewest rooms to choose from.
         shortages.sort(key=lambda shortage: (bool(shortage.room), -shortage.seats))
         corrections = []
