@@ -93,10 +93,11 @@ def test_meeting_is_rescheduled_and_resized_in_one_change(office):
     assert [(each.day, each.rooms) for each in office.meetings("Art") if each.size > 20] == [(day(4, "Fr"), ("Large",))]
 
 
-def test_meeting_that_moves_to_the_day_of_another_leaves_its_enrollment_alone(office):
+@pytest.mark.parametrize(("week", "new_week", "size"), [(3, 4, 80), (4, 3, 20)])
+def test_meeting_that_moves_to_the_day_of_another_leaves_its_enrollment_alone(office, week, new_week, size):
     book_with_guests(office)
-    office.reschedule("Art", day(3), f"{day(4)} 14-16")
-    assert [meeting.size for meeting in office.meetings("Art", day(4))] == [80, 80]
+    office.reschedule("Art", day(week), f"{day(new_week)} 14-16")
+    assert [meeting.size for meeting in office.meetings("Art", day(new_week))] == [size, size]
 
 
 @pytest.mark.parametrize(("faculty", "weekday"), [(1, "Tu"), (2, "Mo"), (2, "Tu")])

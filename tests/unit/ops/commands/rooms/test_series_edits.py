@@ -83,9 +83,15 @@ def test_moved_meeting_that_new_hours_overlap_is_named_as_dropped(with_exception
     assert "October 30, 10:00" in dropped and "is dropped" in dropped
 
 
-def test_new_weekday_names_the_room_move_that_it_drops(campus):
+def test_room_move_follows_its_meeting_to_a_new_weekday(campus):
     apply(campus, editor(campus).select_meeting(october(21), room="A-1").move("A-2"))
-    assert apply(campus, amend(campus, hours=TU_TH))[-1] == "the move to A-2 no longer applies: October 21"
+    assert apply(campus, amend(campus, hours=TU_TH))[-1] == "now meets October 22, 8:00\N{EN DASH}10:00, in A-2"
+
+
+def test_fewer_weekdays_name_the_room_move_that_they_drop(campus):
+    apply(campus, editor(campus).select_meeting(october(21), room="A-1").move("A-2"))
+    tuesdays = parse_meeting_times(["TU 08:00-10:00"])
+    assert apply(campus, amend(campus, hours=tuesdays))[-1] == "the move to A-2 no longer applies: October 21"
 
 
 def test_cancelled_range_holds_on_new_weekdays(campus):
