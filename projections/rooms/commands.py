@@ -307,7 +307,7 @@ class PlacementChange(NamedTuple):
     "term_start",
     "cancelled",
     "earlier_seats",
-    later=[("restores", "needs", "name", "series"), ("accounts",), ("assignments",)],
+    later=[("restores", "needs", "name", "series"), ("accounts",), ("assignments",), ("unplaced",)],
 )
 class Amendment(NamedTuple):
     """Change a confirmed request on the dates of its correction. None keeps a value; others are as in `Requirements`.
@@ -320,6 +320,7 @@ class Amendment(NamedTuple):
     - `details`: set these details and keep the others; an empty text removes one
     - `accounts`: the instructors. Those who stay keep their meetings, and new ones succeed those who are left out
     - `assignments`: with `accounts`, state who teaches when. An account without a period teaches every meeting
+    - `unplaced`: the meetings that may be left without a room, up to the limit for a nearly free one
 
     In an `exact` correction every value is stored as it is given. Only then may `series` and the fields from
     `schedule` to `earlier_seats` be set. New times without a `series` discard the stored one.
@@ -348,6 +349,7 @@ class Amendment(NamedTuple):
     series: NamedTexts | None = None
     accounts: tuple[str, ...] | None = None
     assignments: Assignments | None = None
+    unplaced: tuple[DatedSpan, ...] = ()
 
     @property
     def may_be_limited_to_hours(self) -> bool:

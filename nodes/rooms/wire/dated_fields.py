@@ -110,6 +110,7 @@ _AMENDMENT: Final = declare_message(
     Field("pauta", "series", SERIES, None),
     Field("cuentas", "accounts", ACCOUNTS, None),
     Field("docencia", "assignments", ASSIGNMENTS, None),
+    Field("sin_aula", "unplaced", DATED_SPANS, ()),
 )
 
 

@@ -121,6 +121,8 @@ class BulkSubmission:
         """The bookings that were released for a failed replacement and could not return, with their names."""
         self.move_refusal: str | None = None
         """Why the servers refused moves, amendments or a release. Nothing more is sent; preview the import again."""
+        self.unplaced_refusal_count = 0
+        """How often the servers refused an amendment that may leave meetings without a room."""
         self.is_halted = False
         """True if submission stopped early for a reason other than a signal."""
         self._request_batches: Sequence[Sequence[ImportedRequest]]
@@ -144,8 +146,12 @@ class BulkSubmission:
         self._bookings_to_withdraw = deque(preview.withdrawn_bookings)
         self._effective_date = preview.since
         self._first_day = str(preview.first_day or "")
-        self._planned_rooms = preview.planned_rooms
-        self._elsewhere = {row.wish.transaction_id: row.elsewhere for row in rows if row.elsewhere and not row.seq}
+        # What remains of a cross-listed class is a part of a replacement, but no row.
+        replacements = [step for step in preview.steps if isinstance(step, ReplacementStep)]
+        parts = [part for step in replacements for part in (*step.parts, *step.retries)]
+        around_dates = {row.wish.transaction_id: row for row in (*parts, *rows) if row.elsewhere and not row.seq}
+        self._elsewhere = {key: row.elsewhere for key, row in around_dates.items()}
+        self._planned_rooms = {key: row.planned for key, row in around_dates.items()} | dict(preview.planned_rooms)
         for row in preview.rows_to_send:
             self.rows_around_dates.pop(row.wish.transaction_id, None)
         self.rows_around_dates |= {row.wish.transaction_id: row for row in rows if row.taken_dates}
@@ -349,6 +355,7 @@ class BulkSubmission:
         answer = self._ask_primary(correction_request(command), principal)
         if isinstance(answer, Res):
             self.move_refusal = answer.reason or answer.status
+            self.unplaced_refusal_count += any(amendment.unplaced for amendment in correction.amendments)
             return False
         if isinstance(answer, TermChangeReply) and answer.receipt is not None and not correction.dismisses:
             self.amendment_seqs.append(answer.receipt.seq)

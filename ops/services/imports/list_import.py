@@ -233,7 +233,8 @@ class ListImport:
             find_causes = partial(_find_mismatch_causes, submission.mismatches[start : start + MISMATCHES_PER_QUERY])
             causes += self.log.query_after(find_causes, submission.last_receipt)
         self.mismatches += zip(submission.mismatches, causes, strict=True)
-        if any(cause.code == IGNORED_DATES for cause in causes):
+        # One refusal may be due to another booking. A second, after a new plan, suggests an older server.
+        if any(cause.code == IGNORED_DATES for cause in causes) or submission.unplaced_refusal_count > 1:
             self._books_around_dates = False
         if sent_rows := [row for key, row in submission.rows_around_dates.items() if key in submission.results]:
             read_dates = partial(read_booked_dates, rows=sent_rows)

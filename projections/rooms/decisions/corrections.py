@@ -54,6 +54,8 @@ from projections.rooms.domain.limits import CHANGES_MAX
 from projections.rooms.domain.meeting_times import Hours, hour_texts, week_texts
 from projections.rooms.domain.periods import ALWAYS, NEVER, Period, Times
 from projections.rooms.domain.placements import Move, meeting_periods, move_during, unchanged_meetings
+from projections.rooms.domain.requirements import DatedSpan
+from projections.rooms.domain.series import dated_span_of
 from projections.rooms.domain.term_rules import OPERATOR_ROLE, ROOM_CLOSED, Rejection
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
 from projections.rooms.event_encoding import correction_event, with_stamp
@@ -106,6 +108,36 @@ def decide_correction(
     reply = TermChangeResult(transaction_id, name, _changes_by_id(open_term.catalog, event.changes))
     endings = [_end_request(state, hold, reason, now_us) for hold in correction.displaced_requests.values()]
     return Accepted((*endings, correction_event(event, actor, request_id)), reply)
+
+
+def meetings_left_without_room(
+    state: WriteModel, term: Term, command: CorrectPlacements
+) -> dict[TransactionKey, tuple[DatedSpan, ...] | None]:
+    """Return the `unplaced` that each amendment of a correction needs, or None for one that would exceed the limit.
+
+    The result is empty unless the correction is refused for lack of rooms.
+    """
+    steps: Sequence[Step] = ()
+    try:
+        _CorrectionAttempt(state, term, command).build_event()
+    except CorrectionRefused as error:
+        steps = error.steps if isinstance(error, _NoRoom) else ()
+    times_by_section = defaultdict[AffectedAllocation, Times](Times)
+    for step in steps:
+        times_by_section[step.section] |= step.unplaced_meetings
+    unplaced = {}
+    for section, times in times_by_section.items():
+        meetings = tuple(map(dated_span_of, DatedTimes(times, section.fit.times, term.calendar).occurrences()))
+        unplaced[section.key] = None if section.bad_unplaced_reason(meetings) else meetings
+    return unplaced
+
+
+class _NoRoom(CorrectionRefused):
+    """Raised if these `steps` find no room for some meetings."""
+
+    def __init__(self, reason: str, steps: Sequence[Step]) -> None:
+        super().__init__(commands.NOT_FREE, reason)
+        self.steps = steps
 
 
 def _end_request(state: WriteModel, hold: Hold, reason: str, now_us: int) -> Event:
@@ -175,6 +207,23 @@ class _CorrectionAttempt:
             raise CorrectionRefused(commands.BAD_FIELD, message)
         free_rooms = self._occupancy_without_affected(closures)
         vacated_rooms = free_rooms.copy()
+        failed_steps, free_rooms = self._seek_all_rooms(event, closures, free_rooms, vacated_rooms)
+        if failed_steps := [step for step in failed_steps if not self._may_stay_unplaced(step)]:
+            raise _NoRoom(self._no_room_refusal(failed_steps, free_rooms), failed_steps)
+        event = event._replace(
+            changes=tuple(self._moves_in_stored_form()),
+            amendments=tuple(requested_changes.amendments),
+            dismissed=self._dismissed_denials(),
+        )
+        check_event_size(len(msgpack.packb(event)))
+        self._verify_event(event, closures, vacated_rooms)
+        return event
+
+    def _seek_all_rooms(
+        self, event: events.Corrected, closures: dict[int, Times], free_rooms: FreeRooms, vacated_rooms: FreeRooms
+    ) -> tuple[list[Step], FreeRooms]:
+        """Decide each step. Return those that lack a room for some meeting, and the occupancy afterwards."""
+        requested_changes = self._requested_changes
         self._keep_rooms(free_rooms)
         self._apply_closures(free_rooms, event, closures)
         for step in requested_changes.steps:
@@ -196,18 +245,13 @@ class _CorrectionAttempt:
                     self._take_room(free_rooms, room, times, section.fit.times)
             seating = ExamSeating(self._catalog, free_rooms, requested_changes.steps, self._closure_rooms)
             failed_steps = seating.run(failed_steps, self._command.allow_unplaced)
-        if failed_steps := [
-            step for step in failed_steps if step.section.is_amended or not self._command.allow_unplaced
-        ]:
-            raise CorrectionRefused(commands.NOT_FREE, self._no_room_refusal(failed_steps, free_rooms))
-        event = event._replace(
-            changes=tuple(self._moves_in_stored_form()),
-            amendments=tuple(requested_changes.amendments),
-            dismissed=self._dismissed_denials(),
-        )
-        check_event_size(len(msgpack.packb(event)))
-        self._verify_event(event, closures, vacated_rooms)
-        return event
+        return failed_steps, free_rooms
+
+    def _may_stay_unplaced(self, step: Step) -> bool:
+        if not step.section.is_amended:
+            return self._command.allow_unplaced
+        # `allow_unplaced` could cost an amended class every room, so its amendment names the meetings instead.
+        return bool(step.section.may_be_unplaced) and not step.unplaced_meetings - step.section.may_be_unplaced
 
     def _dismissed_denials(self) -> tuple[TransactionKey, ...]:
         keys: dict[TransactionKey, None] = {}

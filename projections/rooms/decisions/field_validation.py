@@ -86,6 +86,7 @@ _ENGLISH: Final = {
     "cuentas": "accounts",
     "docencia": "assignments",
     "fuera": "elsewhere",
+    "sin_aula": "unplaced",
 }
 """The English name of each field whose wire name differs."""
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Final
@@ -17,6 +17,7 @@ from projections.rooms.decisions.field_validation import (
     bad_field_reason,
     bad_periods_reason,
     bad_requirements_field,
+    format_field_name,
     is_valid_spread,
 )
 from projections.rooms.decisions.scratch_occupancy import FreeRooms, section_name
@@ -25,8 +26,8 @@ from projections.rooms.domain.catalog import LAB, SEATS_MAX, Catalog
 from projections.rooms.domain.date_scope import DateScope, date_scope
 from projections.rooms.domain.headcount import times_without_enough_seats, uses_headcount, with_headcount
 from projections.rooms.domain.limits import PLACEMENT_CHANGES_MAX as PLACEMENT_CHANGES_MAX
-from projections.rooms.domain.meeting_times import Hours
-from projections.rooms.domain.periods import ALWAYS, NEVER, Period, Times
+from projections.rooms.domain.meeting_times import Hours, spans_of
+from projections.rooms.domain.periods import ALWAYS, NEVER, Period, Times, union
 from projections.rooms.domain.placements import (
     Move,
     Placements,
@@ -37,8 +38,14 @@ from projections.rooms.domain.placements import (
     unchanged_meetings,
     whole_meetings,
 )
-from projections.rooms.domain.requested_dates import seats_during
-from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.requested_dates import listed_dates, seats_during
+from projections.rooms.domain.requirements import DatedSpan, Requirements, dated_span_text
+from projections.rooms.domain.taken_dates import (
+    is_nearly_free,
+    may_have_taken_dates,
+    meetings_by_weekly_time,
+    times_of_meetings,
+)
 from projections.rooms.domain.term_calendar import (
     InvalidDates,
     TermCalendar,
@@ -92,6 +99,8 @@ class AffectedAllocation:
     sets_seats: bool = False
     may_add_rooms: bool = False
     """Whether the format level lets a booking with a headcount have more rooms than it was granted."""
+    may_be_unplaced: Times = NEVER
+    """The meetings that its amendment may leave without a room."""
 
     @property
     def is_spread(self) -> bool:
@@ -119,6 +128,20 @@ class AffectedAllocation:
 
     def seats_during(self, times: Times) -> int:
         return seats_during(self.fit, times, self.calendar)
+
+    def bad_unplaced_reason(self, meetings: Sequence[DatedSpan]) -> str | None:
+        """Return the error message if its amendment may not leave these meetings without a room."""
+        field_name = format_field_name("sin_aula")
+        room_count = self.stored.asked_classrooms + self.stored.asked_labs
+        if self.calendar is None or not may_have_taken_dates(self.fit, room_count):
+            return f"{field_name} needs a class with one room in a term with dates; leave it out"
+        own_meetings = listed_dates(self.calendar, spans_of(self.fit.times), is_weekly(self.fit.times))
+        if unknown := [meeting for meeting in meetings if meeting not in own_meetings]:
+            return f"{field_name} names {dated_span_text(unknown[0])}, which is no meeting at the new times; remove it"
+        dates = meetings_by_weekly_time(self.fit.times, self.calendar, self.scope)
+        if not is_nearly_free(dates, times_of_meetings(meetings, self.calendar)):
+            return f"{field_name} names more than a third of the dates of a weekly time; choose other times"
+        return None
 
     def rooms_without_new_features(self, catalog: Catalog) -> int:
         """Return the rooms that lack a feature that the amendment adds. Other features may have been waived."""
@@ -153,6 +176,12 @@ class Step:
     is_optional: bool = False
     result: list[Move] = field(default_factory=list)
     is_for_seats: bool = False
+
+    @property
+    def unplaced_meetings(self) -> Times:
+        """The meetings for which its result has no room."""
+        times = union(move.times for move in self.result if move.to is None)
+        return times_within_term(self.section.calendar, times, is_weekly(self.section.fit.times))
 
 
 def check_event_size(size_bytes: int) -> None:
@@ -330,6 +359,11 @@ class RequestedChanges:
         if calendar is not None and is_checked and not requested_times(calendar, requirements.times):
             message = f"{section.label} would have no meeting within the term, {calendar.first} to {calendar.last}"
             raise CorrectionRefused(commands.BAD_FIELD, message)
+        if amendment.unplaced:
+            if (reason := section.bad_unplaced_reason(amendment.unplaced)) is not None:
+                raise CorrectionRefused(commands.BAD_FIELD, reason)
+            assert calendar is not None
+            section.may_be_unplaced = times_of_meetings(amendment.unplaced, calendar)
         if requirements != section.stored.fit:
             self.amendments.append(Amended.from_difference(section.key, section.stored.fit, requirements))
             self._count_event_bytes(self.amendments[-1])

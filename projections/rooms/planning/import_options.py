@@ -89,7 +89,8 @@ class ListContext(NamedTuple):
         such a key is unchanged.
     roomless_sections: The list covers these sections, but not the rest of their faculties, even if they are `unclear`.
     continued_id: The id of the import that this one continues. It matters only if that is in `history.unseated`.
-    books_around_dates: Whether the sender sends `PreviewRow.elsewhere`, so that rows may get nearly free rooms.
+    books_around_dates: Whether the sender sends `PreviewRow.elsewhere` and `Amendment.unplaced`, so that rows may get
+        nearly free rooms.
     """
 
     history: ImportHistory = ImportHistory()

@@ -186,7 +186,8 @@ class ImportPreview:
             dry_run.release(booking.transaction_id, booking.faculty_id)
         # What remains of a cross-listed class is tried like a row, although the list has none for it.
         remainders = {index: preparer.prepare(index, row) for index, row in enumerate(comparison.remainders, len(rows))}
-        changes = BookingChanges(dry_run, term, options, rows | remainders, comparison).apply(context.follows_steps)
+        booking_changes = BookingChanges(dry_run, term, options, rows | remainders, comparison)
+        changes = booking_changes.apply(context.follows_steps, context.books_around_dates)
         rows = {index: changes.rows[index] for index in rows}
         preview = with_steps(preview, changes)
         preview = preview._replace(missing_members=list(preparer.describe_missing_members(comparison, changes.rows)))

@@ -31,11 +31,12 @@ from projections.rooms.planning.trial.dry_run import NO_CORRECTION, DryRun
 from projections.rooms.planning.trial.kept_rooms import (
     NamedRoomMove,
     change_rooms,
-    move_while_open,
     return_to_former_rooms,
 )
+from projections.rooms.planning.trial.nearly_free_changes import amend_around_dates, move_where_free
 from projections.rooms.planning.trial.replacements import OTHER_PART_REFUSED, ReplacementTrial, exact_correction
 from projections.rooms.planning.trial.seating import ClassSeating, meetings_to_seat
+from projections.rooms.planning.trial.taken_dates import usual_room_of
 
 
 class AppliedChanges(NamedTuple):
@@ -84,6 +85,7 @@ class BookingChanges:
         self._displaced: list[int] = []
         self._unseated: MeetingsByBooking = {}
         self._refusals: dict[int, Result] = {}
+        self._books_around_dates = False
         for index, row in enumerate(self._comparisons):
             if row.amendment is not None:
                 self._amendments[index] = row.amendment
@@ -110,8 +112,9 @@ class BookingChanges:
                 self._before[key[1]] = self._dry_run.booking(*key)
                 self._superseded[index] = row.booking.as_superseded(self._term, self._options.since)
 
-    def apply(self, follows_steps: bool) -> AppliedChanges:
-        """Amend, replace, move and seat bookings until nothing more finds a room. See `ListContext.follows_steps`."""
+    def apply(self, follows_steps: bool, books_around_dates: bool = False) -> AppliedChanges:
+        """Amend, replace, move and seat bookings until nothing more finds a room. See `ListContext` for the options."""
+        self._books_around_dates = books_around_dates and follows_steps
         self._change_bookings(follows_steps)
         # Other senders would apply these corrections to all dates. Seating a class frees its small room for others.
         while follows_steps and self._seat_classes():
@@ -142,13 +145,70 @@ class BookingChanges:
                 # Nothing else succeeded. A replacement may still fit into the room of the booking that it replaces,
                 # but releasing that first is safe only if the release can be reversed.
                 may_release_first = can_reverse and self._options.releases_missing
-                if not (may_release_first and self._replace(moves_at_once=True, may_release_first=True)):
+                if may_release_first and self._replace(moves_at_once=True, may_release_first=True):
+                    continue
+                if not (self._books_around_dates and self._use_nearly_free_rooms(may_release_first)):
                     break
         for index in self._displaced:
             self._return_to_former_rooms(index)
-            if index in self._moves:
-                self._steps += move_while_open(self._dry_run, self._term, self._moves[index])
         self._displaced.clear()
+
+    def _use_nearly_free_rooms(self, may_release_first: bool) -> bool:
+        """Apply the first kind of change that succeeds without some dates, and return whether there is one.
+
+        This is the last resort, because any other change might have freed a room on those dates.
+        """
+        if self._amend_around_dates() or self._replace(moves_at_once=True, books_around_dates=True):
+            return True
+        if may_release_first and self._replace(moves_at_once=True, may_release_first=True, books_around_dates=True):
+            return True
+        return self._move_around_dates()
+
+    def _amend_around_dates(self) -> bool:
+        pending_count = len(self._amendments)
+        lacking_rooms = [index for index in self._amendments if self._refusals[index].code == NOT_FREE]
+        for indexes in self._by_sender(lacking_rooms):
+            self._amend_together_around_dates(indexes)
+            # A row may have failed only because it competed with another that failed too.
+            for index in indexes if len(indexes) > 1 else ():
+                if index in self._amendments:
+                    self._amend_together_around_dates([index])
+        return len(self._amendments) < pending_count
+
+    def _amend_together_around_dates(self, indexes: Sequence[int]) -> None:
+        correction = amend_around_dates(self._dry_run, self._term, [self._amendments[index] for index in indexes])
+        if correction is None:
+            return
+        self._steps.append(correction)
+        applied = {amendment[:2]: amendment for amendment in correction.amendments}
+        for index in indexes:
+            if amendment := applied.get(self._amendments[index][:2]):
+                del self._amendments[index]
+                self._seat_later(index)
+                if amendment.unplaced:
+                    booking = self._dry_run.booking(amendment.faculty_id, amendment.transaction_id)
+                    remaining = date_scope(self._term.calendar, self._dry_run.since).times
+                    self._rows[index] = self._rows[index]._replace(usual_room=usual_room_of(booking, remaining))
+
+    def _move_around_dates(self) -> bool:
+        """Give changed rows their named rooms where those are free. An unchanged row waits until all its dates are."""
+        step_count = len(self._steps)
+        for index, move in list(self._moves.items()):
+            row = self._rows[index]
+            is_changed = row.is_amended or row.replaced_allocations or row.wish.key in self._resumed
+            if is_changed and index not in self._amendments and self._move_where_free(index, move):
+                self._finish_move(index)
+        return len(self._steps) > step_count
+
+    def _move_where_free(self, index: int, move: NamedRoomMove) -> bool:
+        booking = self._comparisons[index].booking
+        if booking is None or not booking.is_moved_by_hand:
+            move = move._replace(only_from="")  # nobody chose the rooms of its displaced meetings
+        correction = move_where_free(self._dry_run, self._term, move)
+        if correction is not None:
+            self._steps.append(correction)
+            self._rows[index] = self._rows[index]._replace(usual_room=move.room)
+        return correction is not None
 
     def _seat_classes(self) -> bool:
         """Seat the meetings of changed classes that lack a room or seats, and return whether any found one."""
@@ -195,7 +255,9 @@ class BookingChanges:
                     if self._rows[index].is_amended:  # otherwise only its origin was updated
                         self._seat_later(index)
 
-    def _replace(self, *, moves_at_once: bool, may_release_first: bool = False) -> bool:
+    def _replace(
+        self, *, moves_at_once: bool, may_release_first: bool = False, books_around_dates: bool = False
+    ) -> bool:
         """Try the remaining replacements, and return whether any succeeded."""
         rows = self._rows
         exchanges, self._exchanges = self._exchanges, []
@@ -204,7 +266,11 @@ class BookingChanges:
             indexes = [index for index in exchange.indexes if rows[index].replaced_allocations]
             parts = {index: rows[index] for index in indexes}
             # An interruption after the release would lose the edits by hand.
-            step, tried_parts = self._trial.run(parts, may_release_first=may_release_first and not exchange.is_edited)
+            step, tried_parts = self._trial.run(
+                parts,
+                may_release_first=may_release_first and not exchange.is_edited,
+                books_around_dates=books_around_dates,
+            )
             rows.update(tried_parts)
             if step is None:
                 self._exchanges.append(exchange)
@@ -252,10 +318,17 @@ class BookingChanges:
             changes = change_rooms(self._dry_run, self._term, {index: self._moves[index] for index in indexes})
             self._steps += changes.corrections
             for index in changes.moved:
-                del self._moves[index]
-                if self._comparisons[index].booking is not None:
-                    self._mark_moved(index)
-                    self._seat_later(index)
+                move = self._moves[index]
+                # A newly named room may also be free for the meetings that have none, or a substitute.
+                if self._books_around_dates and move.amendment.origin:
+                    self._move_where_free(index, move._replace(amendment=Amendment(*move.request.key)))
+                self._finish_move(index)
+
+    def _finish_move(self, index: int) -> None:
+        del self._moves[index]
+        if self._comparisons[index].booking is not None:
+            self._mark_moved(index)
+            self._seat_later(index)
 
     def _mark_moved(self, index: int) -> None:
         """Let a row that is otherwise unchanged count as changed, now that its booking has other rooms."""

@@ -147,26 +147,6 @@ def _times_that_may_return(request: ImportedRequest, new: BookingState, term: Te
     return suitable_times
 
 
-def move_while_open(dry_run: DryRun, term: Term, move: NamedRoomMove) -> list[CorrectPlacements]:
-    """Move a booking to its named room, except for the meetings during that room's closures. Return the corrections."""
-    booking = dry_run.booking(*move.request.key)
-    request = move.request._replace(fit=booking.requirements)
-    if request.is_spread or not is_suitable(move.room, request.as_listed(), term):
-        return []
-    closed = term.closures.get(term.catalog.ids.index(move.room))
-    if not closed:
-        return []
-    hours = booking.requirements.times
-    coming = booking.meetings & date_scope(term.calendar, dry_run.since).times
-    corrections = []
-    for room, times in booking.rooms_during(coming - whole_meetings(hours, closed)).items():
-        change = Change(*request.key, room.id, move.room)
-        correction = NO_CORRECTION._replace(changes=(change,), at=whole_meetings(hours, times).periods())
-        if room.id != move.room and dry_run.apply(term.name, correction) is None:
-            corrections.append(correction)
-    return corrections
-
-
 def _find_blocked_rows(dry_run: DryRun, term: Term, changes: Mapping[int, Sequence[Change]]) -> set[int]:
     """Return the rows whose new rooms are taken even if all these rows leave their old ones."""
     free_rooms = FreeRooms(term)

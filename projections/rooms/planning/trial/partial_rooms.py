@@ -17,7 +17,7 @@ from projections.rooms.domain.term_calendar import InvalidDates, Occurrence
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.planning.preview_results import RowsByIndex, TakenDate
 from projections.rooms.planning.trial.dry_run import DryRun, requirements_to_send
-from projections.rooms.planning.trial.taken_dates import best_nearly_free_room
+from projections.rooms.planning.trial.taken_dates import best_nearly_free_room, usual_room_of
 from projections.rooms.state.term import Term
 
 
@@ -37,11 +37,11 @@ def rows_with_partial_rooms(dry_run: DryRun, term: Term, rows: RowsByIndex) -> R
         coming = _coming_meetings(dry_run, booking)
         times_by_room = {room.id: times for room, times in booking.rooms_during(coming).items()}
         row = row._replace(unplaced=booking.dated_times(coming - union(times_by_room.values())).occurrences())
-        if row.usual_room:
-            elsewhere = booking.dated_times(coming - times_by_room.get(row.usual_room, NEVER)).occurrences()
+        if row.usual_room in times_by_room:
+            elsewhere = booking.dated_times(coming - times_by_room[row.usual_room]).occurrences()
             row = row._replace(taken_dates=_taken_dates(dry_run, booking, elsewhere, users[row.usual_room]))
         elif times_by_room and sum(row.wish.room_counts) == 1 and not row.request.is_spread:
-            row = row._replace(usual_room=max(times_by_room, key=lambda room: times_by_room[room].slot_count))
+            row = row._replace(usual_room=usual_room_of(booking, coming))
         updated[index] = row
     return updated
 

@@ -27,6 +27,9 @@ from projections.rooms.planning.matching.meeting_edits import MeetingEdits, Meet
 from projections.rooms.planning.matching.row_changes import SECTIONS
 from projections.rooms.planning.preview_results import PreviewRow, ReplacementStep, RowsByIndex
 from projections.rooms.planning.trial.dry_run import NO_CORRECTION, DryRun
+from projections.rooms.planning.trial.kept_rooms import is_suitable
+from projections.rooms.planning.trial.taken_dates import best_nearly_free_room, taken_meetings, with_planned_room
+from projections.rooms.state.term import Term
 
 OTHER_PART_REFUSED: Final = "another part of the same change gets no room"
 
@@ -53,13 +56,17 @@ class ReplacementTrial:
             for meeting, index in holders.items():
                 self._handed_over[index].add(meeting)
         self.refusals: dict[int, Result] = {}
+        self._books_around_dates = False
 
-    def run(self, rows: RowsByIndex, *, may_release_first: bool) -> tuple[ReplacementStep | None, RowsByIndex]:
+    def run(
+        self, rows: RowsByIndex, *, may_release_first: bool, books_around_dates: bool = False
+    ) -> tuple[ReplacementStep | None, RowsByIndex]:
         """Replace the bookings of these rows. Return the step, or None if the bookings stay, and the updated rows.
 
         Even a failed attempt updates the rows, because it uses up transaction ids.
         """
         self._rows = dict(rows)
+        self._books_around_dates = books_around_dates
         step = self._replace_bookings(list(rows), may_release_first)
         return step, self._rows
 
@@ -90,14 +97,30 @@ class ReplacementTrial:
         return ReplacementStep(parts, replaced, [rows[index] for index in waiting])
 
     def _reserve_if_free(self, index: int) -> bool:
-        row = self._rows[index]
+        term = self._dry_run.term(self._term)
+        row = self._rows[index] = with_planned_room(self._rows[index], None, term)
         answer = self._dry_run.decide_request(row.wish, None, self._term).answer
         if isinstance(answer, Result) and answer.status != ACCEPTED:
-            self.refusals[index] = answer
-            return False
+            room = self._nearly_free_room(row, term) if self._books_around_dates and answer.status == DENIED else None
+            if room is None:
+                self.refusals[index] = answer
+                return False
+            row = with_planned_room(row, room, term)
         self.refusals.pop(index, None)
-        self._rows[index] = row._replace(result=self._dry_run.reserve(row.wish, None, self._term), planned=None)
+        result = self._dry_run.reserve(row.wish, row.planned, self._term, elsewhere=row.elsewhere)
+        self._rows[index] = row._replace(result=result)
         return True
+
+    @staticmethod
+    def _nearly_free_room(row: PreviewRow, term: Term) -> str | None:
+        """Return the row's named room, a room of the bookings that it replaces, or else the best one."""
+        request = row.wish
+        named_rooms = [request.room] if request.keeps_room else []
+        former_rooms = [room for allocation in row.replaced_allocations for room in allocation.rooms]
+        for room in (*named_rooms, *former_rooms):
+            if is_suitable(room, request, term) and taken_meetings(request, room, term):
+                return room
+        return best_nearly_free_room(request, term)
 
     def _denied_attempt(self, index: int) -> PreviewRow:
         """Return a row's request before the release. It needs its own id, because its denial is final."""

@@ -8,8 +8,7 @@ from typing import TypeAlias
 
 from projections.rooms.commands import ACCEPTED, Change
 from projections.rooms.domain.requested_dates import resolve_dates
-from projections.rooms.domain.requirements import DatedSpan, Requirements, shown_program
-from projections.rooms.domain.taken_dates import Substitute
+from projections.rooms.domain.requirements import Requirements, shown_program
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, requested_times
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.planning.imported_request import ImportedRequest
@@ -28,6 +27,7 @@ from projections.rooms.planning.trial.taken_dates import (
     seek_substitutes,
     substitutes_in,
     taken_meetings,
+    with_planned_room,
 )
 from projections.rooms.state.term import Term
 
@@ -88,7 +88,7 @@ class RequestTrial:
             first, postponed = self._decide_in_order(sorted(sent), new)
             self._reserve_rows(spread)
             preview = preview._replace(first=[*kept, *first], last=[*postponed, *spread])
-        return self._add_substitutes(preview), rows
+        return self._add_substitutes(preview, changed), rows
 
     def _decide_in_order(self, indexes: Sequence[int], new: Set[int]) -> tuple[list[int], list[int]]:
         """Decide rows without a plan. Return those that keep their turn, and those that follow them.
@@ -113,19 +113,16 @@ class RequestTrial:
         return best_nearly_free_room(self._rows[index].wish, self._dry_run.term(self._term))
 
     def _plan_room(self, index: int, room: str | None) -> None:
-        """Set a new row's planned room and, if that is only nearly free, the meetings that have none for now."""
-        row = self._rows[index]
-        taken = self._taken_meetings(row.wish, room) if room else ()
-        usual_room = room if room and taken else ""
-        self._rows[index] = row._replace(planned=room, elsewhere=tuple(map(Substitute, taken)), usual_room=usual_room)
+        self._rows[index] = with_planned_room(self._rows[index], room, self._dry_run.term(self._term))
 
-    def _taken_meetings(self, request: ImportedRequest, room: str) -> Sequence[DatedSpan]:
-        return taken_meetings(request, room, self._dry_run.term(self._term)) if self._books_around_dates else ()
+    def _add_substitutes(self, preview: ListPreview, changed: Set[int]) -> ListPreview:
+        """Seek rooms for the meetings that are elsewhere, and return the preview with its final order of sending.
 
-    def _add_substitutes(self, preview: ListPreview) -> ListPreview:
-        """Seek rooms for the meetings that are elsewhere, and return the preview with its final order of sending."""
+        The `changed` rows are sent earlier, and `BookingChanges` has seated them.
+        """
         rows, dry_run = self._rows, self._dry_run
-        indexes = [index for index, row in rows.items() if row.elsewhere and row.result.status == ACCEPTED]
+        booked = (index for index, row in rows.items() if row.elsewhere and row.result.status == ACCEPTED)
+        indexes = [index for index in booked if index not in changed]
         seek_substitutes(dry_run, self._term, (rows[index].wish.key for index in indexes))
         for index in indexes:
             row = rows[index]
@@ -167,8 +164,10 @@ class RequestTrial:
 
     def _may_have_room(self, request: ImportedRequest, room: str) -> bool:
         """Return whether a suitable room is free or nearly free."""
-        is_free = is_suitable(room, request, self._dry_run.term(self._term), must_be_free=True)
-        return is_free or bool(self._taken_meetings(request, room))
+        term = self._dry_run.term(self._term)
+        if is_suitable(room, request, term, must_be_free=True):
+            return True
+        return self._books_around_dates and bool(taken_meetings(request, room, term))
 
     def _plannable_rows(self, indexes: Iterable[int], calendar: TermCalendar | None) -> list[int]:
         plannable = []

@@ -23,6 +23,7 @@ from projections.rooms.domain.taken_dates import (
     times_of_meetings,
 )
 from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.preview_results import PreviewRow
 from projections.rooms.planning.trial.dry_run import NO_CORRECTION, DryRun
 from projections.rooms.policies.best_fit import available_rooms, best_fit
 from projections.rooms.state.term import Term
@@ -73,8 +74,21 @@ def taken_meetings(request: ImportedRequest, room_id: str, term: Term) -> list[D
     return spans if len({day for day, _, _ in spans}) < len(all_days) else []
 
 
+def with_planned_room(row: PreviewRow, room: str | None, term: Term) -> PreviewRow:
+    """Set a new request's planned room. If that is only nearly free, its taken meetings have no room for now."""
+    taken = taken_meetings(row.wish, room, term) if room else ()
+    usual_room = room if room and taken else ""
+    return row._replace(planned=room, elsewhere=tuple(map(Substitute, taken)), usual_room=usual_room)
+
+
 def _rooms_free_for(term: Term, meeting: Times) -> int:
     return available_rooms(term.catalog, term.free_at(hours_from_spans(meeting.spans, skips_breaks=False)), ANY)
+
+
+def usual_room_of(booking: BookingState, times: Times) -> str:
+    """Return the room in which a booking spends the most of these times, or "" if it has none then."""
+    rooms = booking.rooms_during(booking.meetings & times)
+    return max(rooms, key=lambda room: rooms[room].slot_count).id if rooms else ""
 
 
 def unplaced_times(booking: BookingState, since: str) -> Times:

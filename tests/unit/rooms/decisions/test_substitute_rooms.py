@@ -143,3 +143,32 @@ def test_coordinator_books_around_a_date_although_the_past_is_locked(campus):
     assert campus.do(request((TALK, ""), attribution=COORDINATOR)).status == "ACCEPTED"
     assert min(rooms_by_date(campus)) == "2031-03-18"
     assert exceptions(campus) == {"2031-04-01": ""}
+
+
+def reschedule(campus, *unplaced):
+    """Move a class to Tuesdays, when both its rooms are taken for TALK and LATER_TALK."""
+    campus.book("class", weekly("MO 10:00-12:00", seats=30), room="A1")
+    campus.book("later talk", on(LATER_TALK), room="A1")
+    campus.book("rival", on(TALK, LATER_TALK), room="A2")
+    amendment = Amendment(1, "class", hours=TUESDAYS.hours, unplaced=tuple(map(parse_dated_span, unplaced)))
+    return campus.correct(amendments=(amendment,), allow_unplaced=True)
+
+
+def test_amendment_leaves_only_the_named_meetings_without_a_room(campus):
+    reschedule(campus, TALK, LATER_TALK, FIRST_MEETING)
+    assert exceptions(campus) == {"2031-04-01": "", "2031-04-15": ""}
+
+
+@pytest.mark.parametrize(
+    ("unplaced", "code", "problem"),
+    [
+        ([], "NOT_FREE", "no other room"),
+        ([TALK], "NOT_FREE", "no other room"),
+        ([TALK, LATER_TALK, "2031-04-07 10:00-12:00"], "BAD_FIELD", "2031-04-07 10:00-12:00, which is no meeting"),
+        ([f"2031-04-{day:02} 10:00-12:00" for day in range(1, 30, 7)], "BAD_FIELD", "more than a third of the dates"),
+    ],
+)
+def test_amendment_is_refused_unless_it_names_few_and_all_such_meetings(campus, unplaced, code, problem):
+    result = reschedule(campus, *unplaced)
+    assert result.code == code and problem in result.reason
+    assert not campus.booking("class").revision_seqs

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from projections.rooms.audit.checker import check_rooms
-from projections.rooms.decisions import reserve
+from projections.rooms.decisions import corrections, reserve
 from tests.laws.campus import run_command
 from tests.unit.rooms.planning.office import HEADER, WEEKS, dated, day, ranged
 
@@ -192,3 +192,103 @@ def test_result_names_a_meeting_whose_substitute_was_taken_after_the_preview(off
     assert elsewhere(office, "Physics", "Medium") == {day(4): "Large", day(5): ""}
     assert (outcome.status, outcome.rows[0]["unplaced"]) == (1, [f"{day(5)} 10:00-12:00"])
     assert outcome.rows[0]["notes"] == ["Medium, except September 24 (closed): Large; October 1 (closed): no room"]
+
+
+@pytest.mark.parametrize("write", [ranged, dated])
+def test_new_hours_apply_although_one_meeting_finds_no_room(office, write):
+    office.send(write("Chemistry", "Mo 10-12", students=80))
+    book(office, "Large", OPEN_DAY)
+    rows = write("Chemistry", "Tu 10-12", students=80)
+    outcome = run_import(rows, "-o", "json")
+    [row] = outcome.rows
+    assert (outcome.status, row["change"], row["unplaced"]) == (1, "changed", [f"{OPEN_DAY} 10:00-12:00"])
+    assert row["notes"] == ["Large, except September 25 (Open day): no room"]
+    assert elsewhere(office, "Chemistry", "Large") == {OPEN_DAY: ""}
+    assert office.send(rows) == ["unchanged"]
+    office.run("undo-import", "--yes")
+    assert (office.times("Chemistry", 4), elsewhere(office, "Chemistry", "Large")) == (["Mo 10"], {})
+
+
+def test_new_hours_are_refused_if_too_many_meetings_find_no_room(office):
+    office.send(ranged("Chemistry", "Mo 10-12", students=80))
+    for week in WEEKS[:4]:
+        book(office, "Large", day(week, "Tu"))
+    assert office.send(ranged("Chemistry", "Tu 10-12", students=80)) == ["unplaced"]
+    assert office.times("Chemistry", 4) == ["Mo 10"]
+
+
+def test_classes_exchange_their_hours_around_a_taken_date(office):
+    book(office, "Large", OPEN_DAY)
+    office.send(ranged("Chemistry", "Mo 10-12", students=80) + ranged("Physics", "Tu 10-12", students=80))
+    rows = ranged("Chemistry", "Tu 10-12", students=80) + ranged("Physics", "Mo 10-12", students=80)
+    assert office.send(rows) == ["changed", "changed"]
+    assert elsewhere(office, "Chemistry", "Large") == {OPEN_DAY: ""}
+    assert elsewhere(office, "Physics", "Large") == {}
+
+
+def test_class_keeps_its_named_room_at_new_hours_except_on_the_taken_date(office):
+    office.send(ranged("Art", "Mo 10-12", room="Medium"), "--keep-rooms")
+    book(office, "Medium", OPEN_DAY)
+    office.send(ranged("Art", "Tu 10-12", room="Medium"), "--keep-rooms")
+    assert elsewhere(office, "Art", "Medium") == {OPEN_DAY: "Small"}
+
+
+def test_newly_named_room_takes_every_meeting_for_which_it_is_free(office):
+    book(office, "Large", OPEN_DAY)
+    office.send(ranged("Art", "Tu 10-12", room="Small"), "--keep-rooms")
+    seq = office.campus.history.seq
+    assert office.send(ranged("Art", "Tu 10-12", room="Large"), "--keep-rooms") == ["changed"]
+    assert [office.campus.history.event_type(each) for each in range(seq + 1, office.campus.history.seq + 1)] == [
+        "ImportStarted",
+        "Corrected",
+    ]
+    assert office.results[0]["rooms"] == ["Large", "Small"]
+    assert office.results[0]["notes"] == ["Large, except September 25 (Open day): Small"]
+    assert elsewhere(office, "Art", "Large") == {OPEN_DAY: "Small"}
+
+
+def test_newly_named_room_also_takes_a_meeting_that_had_none(office):
+    book(office, "Medium", OPEN_DAY)
+    office.run("room", "close", "Large", "--on", OPEN_DAY, "--reason", "repairs")
+    office.send(ranged("Physics", "Tu 10-12", students=45, room="Medium"), "--keep-rooms")
+    office.run("room", "reopen", "Large", "--reason", "finished")
+    office.send(ranged("Physics", "Tu 10-12", students=45, room="Large"), "--keep-rooms")
+    assert elsewhere(office, "Physics", "Large") == {}
+
+
+def test_unchanged_row_does_not_move_to_a_room_that_is_only_nearly_free(office):
+    office.send(ranged("Dance", "Tu 10-12", room="Large") + ranged("Art", "Tu 10-12", room="Large"), "--keep-rooms")
+    office.run("release", office.booking("Dance", OPEN_DAY).transaction_id, "--faculty", 1, "--reason", "dropped")
+    book(office, "Large", OPEN_DAY)
+    assert office.send(ranged("Art", "Tu 10-12", room="Large"), "--keep-rooms") == ["unchanged"]
+    assert elsewhere(office, "Art", "Small") == {}
+
+
+@pytest.mark.parametrize(("hours", "options"), [("Tu 10-12", ["--release-missing"]), ("Tu 14-16", [])])
+def test_replacement_gets_a_nearly_free_room(office, hours, options):
+    header = "Faculty,CRN," + HEADER
+    book(office, "Large", OPEN_DAY)
+    office.send("1,7001," + ranged("Chemistry", "Tu 10-12", students=80), header=header)
+    assert office.send("2,7001," + ranged("Chemistry", hours, students=80), *options, header=header) == ["changed"]
+    assert office.booking("Chemistry", day(1, "Tu")).faculty_id == 2
+    assert len(office.meetings("Chemistry")) == len(WEEKS)
+    assert elsewhere(office, "Chemistry", "Large") == {OPEN_DAY: ""}
+    office.run("undo-import", "--yes")
+    assert office.booking("Chemistry", day(1, "Tu")).faculty_id == 1
+    assert elsewhere(office, "Chemistry", "Large") == {OPEN_DAY: ""}
+
+
+def test_other_rows_are_booked_if_an_older_primary_refuses_new_hours(office, monkeypatch):
+    office.send(ranged("Chemistry", "Mo 10-12", students=80))
+    book(office, "Large", OPEN_DAY)
+    decide = corrections.decide_correction
+
+    def decide_without_field(state, settings, command, now_us):
+        if command.attribution is not None:
+            command = command._replace(amendments=tuple(each._replace(unplaced=()) for each in command.amendments))
+        return decide(state, settings, command, now_us)
+
+    monkeypatch.setattr(corrections, "decide_correction", decide_without_field)
+    outcome = run_import(ranged("Chemistry", "Tu 10-12", students=80) + ranged("Art", "Fr 8-10"), "-o", "json")
+    assert [(row["status"], row["rooms"]) for row in outcome.rows] == [("DENIED", ["Large"]), ("ACCEPTED", ["Small"])]
+    assert office.times("Chemistry", 4) == ["Mo 10"]
