@@ -13,7 +13,7 @@ from projections.rooms.planning.matching.meeting_edits import listed_meetings
 from tests.laws.timetable import DETAILS, PEOPLE, ROOM, SIZE, TIME, week_of
 
 HOURS, NEEDS = "weekly hours", "required features"
-NEW_BOOKINGS = "book", "book_exam", "spread_exam", "hold", "accept_offer"
+NEW_BOOKINGS = "book", "book_talk", "book_exam", "spread_exam", "hold", "accept_offer"
 MOVES = "move_meeting", "swap_meeting", "move_room", "swap_rooms"
 CLOSURES = "close_room", "reopen_room"
 SINGLE_MEETINGS = "cancel", "reschedule", "restore"

@@ -20,11 +20,13 @@ from tests.laws.generator import FIXED_SEEDS, KINDS, Generator
 from tests.laws.histories import History
 from tests.laws.saved_histories import SAVED, replay_saved
 from tests.laws.spellings import SpellingGenerator, SpellingHistory
+from tests.laws.taken_date_generator import TakenDateGenerator
 from tests.unit.ops.command import json_lines
 
 UNFIXED = sorted(SAVED.glob("unfixed/*.jsonl"))
 EXAM_SEEDS = range(20)
 SPELLING_SEEDS = range(15)
+TAKEN_DATE_SEEDS = range(20)
 
 
 def describe_failure(history):
@@ -81,6 +83,13 @@ def test_random_history(seed):
 @pytest.mark.seeds(*EXAM_SEEDS)
 def test_random_history_of_exams(seed):
     if problem := play(seed, ExamGenerator)[-1]:
+        pytest.fail(problem, pytrace=False)
+
+
+@pytest.mark.slow
+@pytest.mark.seeds(*TAKEN_DATE_SEEDS)
+def test_random_history_after_talks(seed):
+    if problem := play(seed, TakenDateGenerator)[-1]:
         pytest.fail(problem, pytrace=False)
 
 

@@ -125,6 +125,12 @@ class UseCases:
         words += "--account", person, "--transaction-id", self._new_id(), "--new", *JSON
         return self._new_booking(section_of(name), hours, lambda each: person in each.people, words=words)
 
+    def book_talk(self, name, room, when):
+        program, group = name.split()
+        words = "request", program, 1, 0, "--faculty", 2, "--group", group, "--need", room, "--when", when
+        words += "--transaction-id", self._new_id(), "--new", *JSON
+        return self._new_booking(section_of(name), when, lambda each: each.rooms == (room,), words=words)
+
     def book_exam(self, name, size, when, rooms, person):
         values = {"seats": size, "when": when, "title": EXAM, "account": person}
         call = "book_rooms", "", self._new_id(), name, rooms, values

@@ -5,7 +5,8 @@ from __future__ import annotations
 from itertools import chain
 
 from ops.text.reasons import HOURS_CHANGED, IMPORT_UNDONE, MOVED_FOR_LIST, ROW_CHANGED
-from projections.rooms.domain.periods import ALWAYS, Times, union
+from projections.rooms.domain.catalog import positions_in
+from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
 from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import RequestHistory
@@ -28,10 +29,7 @@ def read_room_sources(history: RequestHistory, term: str) -> dict[int, RoomSourc
 
 
 def _trace_rooms(booking: Booking, closure_seqs: set[int]) -> RoomSources:
-    planned_rooms = frozenset(chain(*booking.proposed_rooms))
-    first_rooms = frozenset(room for room, _, _ in booking.at(booking.number).placements)
-    # Substitutes count as they would if their dates had been taken after the import.
-    sources = RoomSources(imported=planned_rooms, by_closure=first_rooms - planned_rooms)
+    sources = _first_sources(booking)
     undoable: list[tuple[BookingStep, RoomSources]] = []
     for step in map(booking.step_at, booking.correction_seqs):
         if step.before.placements == step.after.placements and _named_room(step.before) == _named_room(step.after):
@@ -48,6 +46,20 @@ def _trace_rooms(booking: Booking, closure_seqs: set[int]) -> RoomSources:
         else:
             sources = sources._replace(by_hand=sources.by_hand | (_destinations(step) - sources.imported))
     return sources
+
+
+def _first_sources(booking: Booking) -> RoomSources:
+    """A substitute for a closed room counts as it would if the room had closed after the import."""
+    placements = booking.at(booking.number).placements
+    rooms = frozenset(room for room, _, _ in placements)
+    if not booking.completion_seq:
+        return RoomSources(imported=rooms)
+    planned_parts = positions_in(booking.term.catalog.mask(chain(*booking.proposed_rooms)))
+    closures = booking.term.closures_at(booking.number)
+    closed_times = union(closures.get(part, NEVER) for part in planned_parts)
+    by_closure = frozenset(room for room, times, _ in placements if times.overlaps(closed_times))
+    by_closure = by_closure.difference(*booking.proposed_rooms)
+    return RoomSources(imported=rooms - by_closure, by_closure=by_closure)
 
 
 def _reverses(step: BookingStep, earlier: BookingStep) -> bool:

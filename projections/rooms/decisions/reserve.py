@@ -234,7 +234,8 @@ def _book_around_taken_dates(
     decision = _propose_or_deny(state, settings, command._replace(fit=stretch), request_id, now_us)
     if not isinstance(decision, Accepted):
         return decision
-    correction, reply = complete_booking(command, term, stretch, decision.answer)
+    today = None if settings.today is None else settings.today(now_us)
+    correction, reply = complete_booking(command, term, stretch, decision.answer, today)
     return Accepted([*decision.events, correction], reply, decision.reports)
 
 

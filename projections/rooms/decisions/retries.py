@@ -19,11 +19,9 @@ from projections.rooms.decisions.results import (
     result_of,
     timeout_result,
 )
-from projections.rooms.decisions.substitute_rooms import was_booked_around_dates
-from projections.rooms.domain.periods import Times
+from projections.rooms.decisions.substitute_rooms import rooms_only_of_past_meetings, was_booked_around_dates
 from projections.rooms.domain.requested_dates import normalize_for_retry
 from projections.rooms.domain.requirements import ANY, EVENTS_PROGRAM, FLAT_FIELDS, Requirements
-from projections.rooms.domain.term_calendar import times_within_term
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import Reserved
 from projections.rooms.state.holds import Hold
@@ -92,13 +90,9 @@ def without_past_rooms(decision: Decision, state: WriteModel, transaction: Trans
         return decision
     term = state.term_by_number(outcome.term)
     split = term.split.get(transaction)
-    calendar = term.calendar
-    if split is None or calendar is None or not calendar.has_past_days(today):
+    if split is None:
         return decision
-    future = times_within_term(calendar, calendar.days(today), split.is_weekly)
-    if not future.overlaps(Times.of(outcome.hours)):  # all its meetings are over, so no room would remain
-        return decision
-    past_rooms = {term.catalog.ids[room] for room, times, _ in split.placements if not times.overlaps(future)}
+    past_rooms = term.catalog.names(tuple(rooms_only_of_past_meetings(split.placements, outcome.hours, term, today)))
     current_rooms = tuple(room for room in result.now if room not in past_rooms)
     return replace(decision, answer=result._replace(now=current_rooms))
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator
+from datetime import date
 from itertools import groupby
 from uuid import NAMESPACE_OID, uuid5
 
@@ -20,6 +21,7 @@ from projections.rooms.domain.periods import Times
 from projections.rooms.domain.placements import (
     Move,
     Placement,
+    Placements,
     apply_moves,
     meeting_periods,
     selection_of,
@@ -33,7 +35,7 @@ from projections.rooms.domain.requested_dates import (
 )
 from projections.rooms.domain.requirements import ANY, DatedSpan, Requirements, dated_span_text
 from projections.rooms.domain.taken_dates import AROUND_TAKEN_DATES, times_of_meetings, without_meetings_elsewhere
-from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.domain.term_calendar import TermCalendar, times_within_term
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.event_encoding import correction_event
 from projections.rooms.policies.planned import planned_room
@@ -82,7 +84,9 @@ def first_free_stretch(command: Reserve, term: Term) -> Requirements | None:
     return with_schedule(stretch, regular_meetings(stretch, calendar), is_weekly(requirements.times))
 
 
-def complete_booking(command: Reserve, term: Term, stretch: Requirements, accepted: Result) -> tuple[Event, Result]:
+def complete_booking(
+    command: Reserve, term: Term, stretch: Requirements, accepted: Result, today: date | None
+) -> tuple[Event, Result]:
     """Return the correction that follows the confirmation of `stretch`, and the reply that replaces `accepted`."""
     requirements, catalog = command.fit or ANY, term.catalog
     assert command.planned is not None
@@ -105,8 +109,20 @@ def complete_booking(command: Reserve, term: Term, stretch: Requirements, accept
         correction, events.faculty_actor(command.faculty_id), _correction_id(command.transaction_id)
     )
     placements = apply_moves((Placement(room, Times.of(requirements.times), bool(command.labs)),), moves)
-    classrooms, labs, mobile_labs = selection_of(catalog, placements)
+    past_rooms = [] if today is None else rooms_only_of_past_meetings(placements, requirements.times, term, today)
+    classrooms, labs, mobile_labs = selection_of(catalog, (each for each in placements if each.room not in past_rooms))
     return event, accepted._replace(fit=requirements, now=catalog.names(classrooms + labs + mobile_labs))
+
+
+def rooms_only_of_past_meetings(placements: Placements, hours: Hours, term: Term, today: date) -> list[int]:
+    """Return the rooms that a reply leaves out, because the booking has them only for meetings before `today`."""
+    calendar = term.calendar
+    if calendar is None or not calendar.has_past_days(today):
+        return []
+    future = times_within_term(calendar, calendar.days(today), is_weekly(hours))
+    if not future.overlaps(Times.of(hours)):  # all its meetings are over, so no room would remain
+        return []
+    return [room for room, times, _ in placements if not times.overlaps(future)]
 
 
 def was_booked_around_dates(state: WriteModel, faculty_id: int, transaction_id: str) -> bool:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 from typing import Final, NamedTuple
 
+from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.limits import DATES_MAX, EXAM_WEEKS_MAX
 from projections.rooms.domain.meeting_times import Hours, each_week, hours_from_spans, is_weekly, spans_of
 from projections.rooms.domain.periods import Times
@@ -66,6 +67,20 @@ def nearly_free_rooms(
     while len(by_count) > 1 and not by_count[-1]:
         by_count.pop()
     return by_count
+
+
+def nearly_free_rooms_in_term(
+    hours: Hours, calendar: TermCalendar, since: str, rooms: int, free_during: Callable[[Times], int]
+) -> list[int]:
+    """Apply `nearly_free_rooms` to all meetings of a new request, and to those from the day `since` on.
+
+    A row may have past dates. They must not excuse a room that is taken on its few coming ones.
+    """
+    meetings = meetings_by_weekly_time(hours, calendar)
+    coming = meetings_by_weekly_time(hours, calendar, date_scope(calendar, since).times) if since else meetings
+    if coming != meetings:
+        rooms = sum(nearly_free_rooms(coming, rooms, free_during))
+    return nearly_free_rooms(meetings, rooms, free_during)
 
 
 def _count_one_more(by_count: Sequence[int], taken: int) -> list[int]:

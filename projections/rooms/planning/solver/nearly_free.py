@@ -16,9 +16,9 @@ from projections.rooms.planning.solver.search import Search
 from projections.rooms.planning.solver.term_rooms import TermRooms
 
 
-def problem_with_nearly_free_rooms(rooms: TermRooms, sections: Sequence[Section]) -> PlanningProblem | None:
+def problem_with_nearly_free_rooms(rooms: TermRooms, sections: Sequence[Section], since: str) -> PlanningProblem | None:
     """Return the problem in which nearly free rooms are candidates too, or None if no section has any."""
-    nearly_free = [rooms.nearly_free_rooms(section) for section in sections]
+    nearly_free = [rooms.nearly_free_rooms(section, since) for section in sections]
     return PlanningProblem(rooms, sections, (), nearly_free) if any(nearly_free) else None
 
 

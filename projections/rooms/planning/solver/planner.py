@@ -89,7 +89,7 @@ def plan_rooms(
     rooms = wider_problem = None
     if NO_ROOM in assignment.rooms:
         rooms = _rooms_after_moves(term, allocations, moved_allocations if is_moving else ())
-        wider_problem = problem_with_nearly_free_rooms(rooms, sections) if uses_nearly_free_rooms else None
+        wider_problem = problem_with_nearly_free_rooms(rooms, sections, since) if uses_nearly_free_rooms else None
     has_gained = False
     if wider_problem is not None:
         assigned_before = _assigned_count(assignment)

@@ -16,7 +16,11 @@ from projections.rooms.domain.meeting_times import Hours, is_weekly, spans_of
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import merged_spans, seats_during, spans_overlapping
 from projections.rooms.domain.requirements import ANY
-from projections.rooms.domain.taken_dates import may_have_taken_dates, meetings_by_weekly_time, nearly_free_rooms
+from projections.rooms.domain.taken_dates import (
+    may_have_taken_dates,
+    meetings_by_weekly_time,
+    nearly_free_rooms_in_term,
+)
 from projections.rooms.domain.term_calendar import requested_times
 from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.domain.tuple_compatibility import added_fields
@@ -102,7 +106,7 @@ class TermRooms:
         self._catalog_index = catalog_index(term.catalog)
         self._occupancy = FreeRooms(term)
         self._free_rooms_cache: dict[Hours, int] = {}
-        self._nearly_free_cache: dict[Hours, Sequence[int]] = {}
+        self._nearly_free_cache: dict[tuple[Hours, str], Sequence[int]] = {}
         self._free_for_meeting_cache: dict[Times, int] = {}
         for allocation in vacated:
             self._vacate(allocation)
@@ -125,17 +129,19 @@ class TermRooms:
         """Return the suitable rooms that are free for all meetings of the section."""
         return available_rooms(self.catalog, self._free_rooms(section), section.fit) & self._allowed_rooms(section)
 
-    def nearly_free_rooms(self, section: Section) -> Sequence[tuple[int, int]]:
+    def nearly_free_rooms(self, section: Section, since: str) -> Sequence[tuple[int, int]]:
         """Return each number of taken dates, in ascending order, with the suitable rooms that have that many."""
         hours = section.fit.times
         if self.calendar is None or not may_have_taken_dates(section.fit, room_count=1):
             return []
-        if hours not in self._nearly_free_cache:
-            taken = self._catalog_index.everywhere.rooms & ~self._usable(self._occupancy.free_at(hours))
-            meetings = meetings_by_weekly_time(hours, self.calendar) if taken else ()
-            self._nearly_free_cache[hours] = nearly_free_rooms(meetings, taken, self._free_for_meeting)
         suitable = self.suitable_rooms(section)
-        by_count = enumerate(self._nearly_free_cache[hours])
+        if suitable == self.available_rooms(section):
+            return []
+        if (hours, since) not in self._nearly_free_cache:
+            taken = self._catalog_index.everywhere.rooms & ~self._usable(self._occupancy.free_at(hours))
+            levels = nearly_free_rooms_in_term(hours, self.calendar, since, taken, self._free_for_meeting)
+            self._nearly_free_cache[hours, since] = levels
+        by_count = enumerate(self._nearly_free_cache[hours, since])
         return [(count, rooms & suitable) for count, rooms in by_count if count and rooms & suitable]
 
     def _free_for_meeting(self, meeting: Times) -> int:

@@ -58,7 +58,7 @@ def rows_with_nearly_free_rooms(dry_run: DryRun, term: Term, rows: RowsByIndex) 
             )
         except InvalidDates:
             continue
-        if room := best_nearly_free_room(row.wish._replace(fit=requirements), term):
+        if room := best_nearly_free_room(row.wish._replace(fit=requirements), term, dry_run.since):
             updated[index] = row._replace(nearly_free_room=room)
     return updated
 

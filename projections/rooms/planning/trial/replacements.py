@@ -28,7 +28,7 @@ from projections.rooms.planning.matching.row_changes import SECTIONS
 from projections.rooms.planning.preview_results import PreviewRow, ReplacementStep, RowsByIndex
 from projections.rooms.planning.trial.dry_run import NO_CORRECTION, DryRun
 from projections.rooms.planning.trial.kept_rooms import is_suitable
-from projections.rooms.planning.trial.taken_dates import best_nearly_free_room, taken_meetings, with_planned_room
+from projections.rooms.planning.trial.taken_dates import best_nearly_free_room, is_only_nearly_free, with_planned_room
 from projections.rooms.state.term import Term
 
 OTHER_PART_REFUSED: Final = "another part of the same change gets no room"
@@ -111,16 +111,15 @@ class ReplacementTrial:
         self._rows[index] = row._replace(result=result)
         return True
 
-    @staticmethod
-    def _nearly_free_room(row: PreviewRow, term: Term) -> str | None:
+    def _nearly_free_room(self, row: PreviewRow, term: Term) -> str | None:
         """Return the row's named room, a room of the bookings that it replaces, or else the best one."""
         request = row.wish
         named_rooms = [request.room] if request.keeps_room else []
         former_rooms = [room for allocation in row.replaced_allocations for room in allocation.rooms]
         for room in (*named_rooms, *former_rooms):
-            if is_suitable(room, request, term) and taken_meetings(request, room, term):
+            if is_suitable(room, request, term) and is_only_nearly_free(request, room, term, self._dry_run.since):
                 return room
-        return best_nearly_free_room(request, term)
+        return best_nearly_free_room(request, term, self._dry_run.since)
 
     def _denied_attempt(self, index: int) -> PreviewRow:
         """Return a row's request before the release. It needs its own id, because its denial is final."""

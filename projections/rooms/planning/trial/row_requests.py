@@ -24,9 +24,9 @@ from projections.rooms.planning.trial.kept_rooms import is_suitable
 from projections.rooms.planning.trial.room_details import count_crowded
 from projections.rooms.planning.trial.taken_dates import (
     best_nearly_free_room,
+    is_only_nearly_free,
     seek_substitutes,
     substitutes_in,
-    taken_meetings,
     with_planned_room,
 )
 from projections.rooms.state.term import Term
@@ -110,7 +110,7 @@ class RequestTrial:
     def _best_nearly_free_room(self, index: int) -> str | None:
         if not self._books_around_dates:
             return None
-        return best_nearly_free_room(self._rows[index].wish, self._dry_run.term(self._term))
+        return best_nearly_free_room(self._rows[index].wish, self._dry_run.term(self._term), self._dry_run.since)
 
     def _plan_room(self, index: int, room: str | None) -> None:
         self._rows[index] = with_planned_room(self._rows[index], room, self._dry_run.term(self._term))
@@ -132,6 +132,7 @@ class RequestTrial:
             return preview
         # The moves may be what frees a substitute.
         late = {index for index in preview.first if any(room for _, room in rows[index].elsewhere)}
+        late -= {index for index in late if rows[index].wish.key in dry_run.moved}  # its taken dates are all past
         return preview._replace(
             first=[index for index in preview.first if index not in late],
             planned=[*(index for index in preview.first if index in late), *preview.planned],
@@ -167,7 +168,7 @@ class RequestTrial:
         term = self._dry_run.term(self._term)
         if is_suitable(room, request, term, must_be_free=True):
             return True
-        return self._books_around_dates and bool(taken_meetings(request, room, term))
+        return self._books_around_dates and is_only_nearly_free(request, room, term, self._dry_run.since)
 
     def _plannable_rows(self, indexes: Iterable[int], calendar: TermCalendar | None) -> list[int]:
         plannable = []

@@ -4,22 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from functools import partial
+from itertools import chain
 from typing import Final
 
 from projections.rooms.commands import PlacementChange
 from projections.rooms.decisions.blocking_requests import suitable_rooms
 from projections.rooms.domain.catalog import positions_in
-from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.meeting_times import hours_from_spans
-from projections.rooms.domain.periods import NEVER, Times, union
+from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import ANY, DatedSpan
 from projections.rooms.domain.series import dated_span_of
 from projections.rooms.domain.taken_dates import (
     Substitute,
     may_have_taken_dates,
     meetings_by_weekly_time,
-    nearly_free_rooms,
+    nearly_free_rooms_in_term,
     times_of_meetings,
 )
 from projections.rooms.planning.imported_request import ImportedRequest
@@ -37,7 +37,7 @@ def may_be_booked_around_dates(request: ImportedRequest, term: Term) -> bool:
     return is_class and term.calendar is not None
 
 
-def best_nearly_free_room(request: ImportedRequest, term: Term) -> str | None:
+def best_nearly_free_room(request: ImportedRequest, term: Term, since: str) -> str | None:
     """Return the suitable room with the fewest taken dates, or None if a room is free or none is nearly free."""
     if not may_be_booked_around_dates(request, term):
         return None
@@ -46,37 +46,37 @@ def best_nearly_free_room(request: ImportedRequest, term: Term) -> str | None:
     rooms = suitable_rooms(catalog, request.faculty_id, requirements, is_lab=bool(request.labs))
     if rooms & available_rooms(catalog, term.free_at(requirements.times), ANY):
         return None
-    meetings = meetings_by_weekly_time(requirements.times, term.calendar)
-    for level in nearly_free_rooms(meetings, rooms, partial(_rooms_free_for, term)):
+    free_during = partial(_rooms_free_for, term)
+    for level in nearly_free_rooms_in_term(requirements.times, term.calendar, since, rooms, free_during):
         parts = catalog.mask(positions_in(level))
         if selection := best_fit(catalog, parts, request.classrooms, request.labs, False, requirements):
             return catalog.ids[(*selection.classrooms, *selection.labs, *selection.mobile)[0]]
     return None
 
 
-def taken_meetings(request: ImportedRequest, room_id: str, term: Term) -> list[DatedSpan]:
-    """Return the meetings of a new request for which a room is taken, or none unless the room is nearly free."""
-    if not may_be_booked_around_dates(request, term):
-        return []
+def is_only_nearly_free(request: ImportedRequest, room_id: str, term: Term, since: str) -> bool:
+    """Return whether a new request may have a room although it is taken on some of its dates."""
+    if not (may_be_booked_around_dates(request, term) and _taken_meetings(request, room_id, term)):
+        return False
     assert term.calendar is not None
-    position = term.catalog.ids.index(room_id)
-    if not term.catalog.bits[position] & ~term.free_at(request.requirements.times):
-        return []
-    room = 1 << position
-    meetings = meetings_by_weekly_time(request.requirements.times, term.calendar)
+    room = 1 << term.catalog.ids.index(room_id)
     free_during = partial(_rooms_free_for, term)
-    if not any(nearly_free_rooms(meetings, room, free_during)):
+    return any(nearly_free_rooms_in_term(request.requirements.times, term.calendar, since, room, free_during))
+
+
+def _taken_meetings(request: ImportedRequest, room_id: str, term: Term) -> list[DatedSpan]:
+    position = term.catalog.ids.index(room_id)
+    hours = request.requirements.times
+    if term.calendar is None or not term.catalog.bits[position] & ~term.free_at(hours):
         return []
-    taken = (meeting for dates in meetings for meeting in dates if not free_during(meeting) & room)
-    spans = sorted(dated_span_of(term.calendar.occurrences(meeting)[0]) for meeting in taken)
-    # With three meetings a day, each day could have a taken one. The primary reserves whole days first.
-    all_days = {meeting.day for dates in meetings for times in dates for meeting in term.calendar.occurrences(times)}
-    return spans if len({day for day, _, _ in spans}) < len(all_days) else []
+    meetings = chain.from_iterable(meetings_by_weekly_time(hours, term.calendar))
+    taken = (meeting for meeting in meetings if not _rooms_free_for(term, meeting) >> position & 1)
+    return sorted(dated_span_of(term.calendar.occurrences(meeting)[0]) for meeting in taken)
 
 
 def with_planned_room(row: PreviewRow, room: str | None, term: Term) -> PreviewRow:
     """Set a new request's planned room. If that is only nearly free, its taken meetings have no room for now."""
-    taken = taken_meetings(row.wish, room, term) if room else ()
+    taken = _taken_meetings(row.wish, room, term) if room else ()
     usual_room = room if room and taken else ""
     return row._replace(planned=room, elsewhere=tuple(map(Substitute, taken)), usual_room=usual_room)
 
@@ -91,16 +91,9 @@ def usual_room_of(booking: BookingState, times: Times) -> str:
     return max(rooms, key=lambda room: rooms[room].slot_count).id if rooms else ""
 
 
-def unplaced_times(booking: BookingState, since: str) -> Times:
-    """Return a booking's meetings from `since` on that have no room."""
-    coming = booking.meetings & date_scope(booking.calendar, since).times
-    return coming - union(booking.rooms_during(coming).values()) if coming else NEVER
-
-
 def seek_substitutes(dry_run: DryRun, term: str, keys: Iterable[tuple[int, str]]) -> None:
-    """Let the primary's search give rooms to the coming meetings of these bookings that have none."""
-    bookings = [dry_run.booking(*key) for key in keys]
-    waiting = [booking for booking in bookings if unplaced_times(booking, dry_run.since)]
+    """Let the primary's search give rooms to the meetings of these new bookings that have none, even to past ones."""
+    waiting = [dry_run.booking(*key) for key in keys]
     waiting.sort(key=lambda booking: -booking.requirements.seats)  # large classes have the least choice
     for start in range(0, len(waiting), _BOOKINGS_PER_SEARCH):
         _seek_together(dry_run, term, waiting[start : start + _BOOKINGS_PER_SEARCH])
@@ -108,7 +101,10 @@ def seek_substitutes(dry_run: DryRun, term: str, keys: Iterable[tuple[int, str]]
 
 def _seek_together(dry_run: DryRun, term: str, bookings: Sequence[BookingState]) -> None:
     changes = tuple(PlacementChange(booking.faculty_id, booking.transaction_id, "", None) for booking in bookings)
-    refusal = dry_run.apply(term, NO_CORRECTION._replace(changes=changes, allow_unplaced=True))
+    calendar = bookings[0].calendar
+    assert calendar is not None
+    correction = NO_CORRECTION._replace(changes=changes, allow_unplaced=True, first=str(calendar.first))
+    refusal = dry_run.apply(term, correction)
     if refusal is not None and (middle := len(bookings) // 2):
         _seek_together(dry_run, term, bookings[:middle])
         _seek_together(dry_run, term, bookings[middle:])

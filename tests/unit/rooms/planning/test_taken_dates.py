@@ -264,7 +264,9 @@ def test_unchanged_row_does_not_move_to_a_room_that_is_only_nearly_free(office):
     assert elsewhere(office, "Art", "Small") == {}
 
 
-@pytest.mark.parametrize(("hours", "options"), [("Tu 10-12", ["--release-missing"]), ("Tu 14-16", [])])
+@pytest.mark.parametrize(
+    ("hours", "options"), [("Tu 10-12", ["--replace", "--release-missing"]), ("Tu 14-16", ["--replace"])]
+)
 def test_replacement_gets_a_nearly_free_room(office, hours, options):
     header = "Faculty,CRN," + HEADER
     book(office, "Large", OPEN_DAY)
@@ -292,3 +294,29 @@ def test_other_rows_are_booked_if_an_older_primary_refuses_new_hours(office, mon
     outcome = run_import(ranged("Chemistry", "Tu 10-12", students=80) + ranged("Art", "Fr 8-10"), "-o", "json")
     assert [(row["status"], row["rooms"]) for row in outcome.rows] == [("DENIED", ["Large"]), ("ACCEPTED", ["Small"])]
     assert office.times("Chemistry", 4) == ["Mo 10"]
+
+
+def test_past_dates_do_not_excuse_a_room_that_is_taken_on_the_last_ones(office):
+    office.advance(9)
+    book(office, "Large", day(9, "Tu"))
+    office.send(ranged("Chemistry", "Tu 10-12", students=80))
+    assert office.results[0]["status"] == "DENIED"
+
+
+def test_past_meeting_of_a_new_row_gets_a_substitute_that_the_result_leaves_out(office):
+    book(office, "Medium", OPEN_DAY)
+    office.advance(6)
+    outcome = run_import(
+        ranged("Physics", "Tu 10-12", WEEKS[1:], students=45, room="Medium"), "--keep-rooms", "-o", "json"
+    )
+    assert (outcome.status, outcome.rows[0]["rooms"], outcome.rows[0]["notes"]) == (0, ["Medium"], [])
+    assert elsewhere(office, "Physics", "Medium") == {OPEN_DAY: "Large"}
+
+
+def test_meeting_leaves_its_substitute_once_its_named_room_is_free(office):
+    book(office, "Medium", OPEN_DAY)
+    rows = ranged("Physics", "Tu 10-12", students=45, room="Medium")
+    office.send(rows, "--keep-rooms")
+    office.run("release", office.booking("Open day", OPEN_DAY).transaction_id, "--faculty", 1, "--reason", "rain")
+    assert office.send(rows, "--keep-rooms") == ["changed"]
+    assert elsewhere(office, "Physics", "Medium") == {}
