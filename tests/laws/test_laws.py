@@ -26,7 +26,7 @@ from tests.unit.ops.command import json_lines
 UNFIXED = sorted(SAVED.glob("unfixed/*.jsonl"))
 EXAM_SEEDS = range(20)
 SPELLING_SEEDS = range(15)
-TAKEN_DATE_SEEDS = range(20)
+TAKEN_DATE_SEEDS = range(10, 30)
 
 
 def describe_failure(history):
