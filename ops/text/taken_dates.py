@@ -9,7 +9,7 @@ from datetime import date
 from ops.text.dates import date_in_words
 from ops.text.meeting_times import join_with_and
 from ops.text.translations import Translations
-from projections.rooms.planning.preview_results import TakenDate
+from projections.rooms.domain.taken_dates import TakenDate
 
 
 def taken_dates_in_words(room: str, taken_dates: Sequence[TakenDate], translate: Translations) -> str:

@@ -14,7 +14,7 @@ from projections.rooms.domain.meeting_times import Hours, each_week, hours_from_
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import merged_spans, span_on_date, spans_outside
 from projections.rooms.domain.requirements import DatedSpan, Requirements
-from projections.rooms.domain.term_calendar import TermCalendar, parse_date, times_within_term
+from projections.rooms.domain.term_calendar import Occurrence, TermCalendar, parse_date, times_within_term
 
 AROUND_TAKEN_DATES: Final = "its room is taken on some dates"
 """The reason of the correction that follows the confirmation of a request with `Reserve.elsewhere`."""
@@ -25,6 +25,17 @@ class Substitute(NamedTuple):
 
     meeting: DatedSpan
     room: str = ""
+
+
+class TakenDate(NamedTuple):
+    """A meeting for which a class's usual room is taken by the booking `occupant`, or closed if that is empty.
+
+    `room` is the id of the meeting's substitute, or empty if it has no room.
+    """
+
+    meeting: Occurrence
+    room: str
+    occupant: str
 
 
 def may_have_taken_dates(requirements: Requirements, room_count: int) -> bool:

@@ -14,6 +14,7 @@ from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
 from projections.rooms.domain.taken_dates import Substitute
+from projections.rooms.domain.taken_dates import TakenDate as TakenDate
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.planning.import_check import Violation
@@ -34,17 +35,6 @@ class UnpairedBooking(NamedTuple):
     fit: Requirements
     rooms: Sequence[str]
     is_denied: bool
-
-
-class TakenDate(NamedTuple):
-    """A meeting for which a class's usual room is taken by the booking `occupant`, or closed if that is empty.
-
-    `room` is the id of the meeting's substitute, or empty if it has no room.
-    """
-
-    meeting: Occurrence
-    room: str
-    occupant: str
 
 
 @added_fields(
