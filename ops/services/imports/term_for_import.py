@@ -193,6 +193,8 @@ def _origin_of_unbooked_row(history: RequestHistory, denial: Booking, section: t
         own = booking.at(0).origin
         if own is None or (booking.number != denial.number and attempts.isdisjoint(own.replaces)):
             continue
+        if booking.number != denial.number and _release_or_dismissal_reason(booking) == IMPORT_UNDONE:
+            continue  # the undo gave the row back to the denial
         if booking.reported_state == CONFIRMED or _release_or_dismissal_reason(booking) in _IMPORT_REASONS:
             return None
         # With the row's first values, the changes of later imports would count as changes made by hand.
