@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 from ops.text.dates import dates_in_words, requested_times_in_words
 from ops.text.meeting_times import hours_with_full_day_names, join_with_and
 from ops.text.room_ranges import TO, abbreviate_room_ids
+from ops.text.taken_dates import taken_dates_in_words
 from ops.text.translations import Translations
 from projections.rooms.domain.catalog import positions_in
 from projections.rooms.domain.term_calendar import TermCalendar
@@ -86,6 +87,9 @@ def _blocked_room_row(
 
 def remedy_in_words(remedy: Remedy, translate: Translations) -> str:
     """Describe a remedy as one sentence."""
+    if remedy.kind == RemedyKind.NEARLY_FREE:
+        rooms = taken_dates_in_words(remedy.rooms[0], remedy.taken_dates, translate)
+        return translate("shortfall.nearly_free", rooms=rooms)
     return translate(
         f"shortfall.{remedy.kind}",
         count=len(remedy.rooms),

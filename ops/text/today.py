@@ -56,6 +56,8 @@ def section_problem_in_words(section: PendingSection, translate: Translations) -
     times = _times_in_words(section, translate) if section.kind == NO_ROOM else dates_in_words(section.when, translate)
     if rooms := section.free_rooms:
         return f"{times}: {translate('today.free_now', count=len(rooms), rooms=abbreviate_room_ids(rooms))}"
+    if section.has_free_dates:
+        return f"{times}: {translate('today.free_on_dates')}"
     return f"{times}: {translate('today.unsatisfiable')}" if section.is_unsatisfiable else times
 
 

@@ -16,14 +16,23 @@ from projections.rooms.commands import CorrectPlacements, Release
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.origin import short_digest
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.series import dated_span_of
+from projections.rooms.domain.taken_dates import Substitute
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, DENIED, RequestHistory
 from projections.rooms.queries.explanations import build_explanation
 from projections.rooms.queries.pending_decisions import denial_replaced_by
 from projections.rooms.queries.shortfalls import Remedy, RemedyKind, shortfall_of, smaller_rooms_for
+from projections.rooms.queries.taken_dates import booked_seq
 from projections.rooms.queries.upcoming import first_remaining_day, remaining_requirements, without_ended_meetings
 
-BOOKABLE_KINDS: Final = (RemedyKind.ASK_AGAIN, RemedyKind.OTHER_TIME, RemedyKind.FEWER_ROOMS, RemedyKind.SEVERAL_ROOMS)
+BOOKABLE_KINDS: Final = (
+    RemedyKind.ASK_AGAIN,
+    RemedyKind.NEARLY_FREE,
+    RemedyKind.OTHER_TIME,
+    RemedyKind.FEWER_ROOMS,
+    RemedyKind.SEVERAL_ROOMS,
+)
 """The remedies that can be booked. Doing without a feature is only advice: it changes what the class needs."""
 
 SMALLER_ROOM: Final = "menor"
@@ -83,11 +92,17 @@ def plan_offer(
 ) -> CommandPlan[ProgramRequest] | None:
     """Plan the booking of an offer, or return None if it is no longer available. Raises Forbidden."""
     role = actor.require_role(principals.program(denied.faculty_id))
-    asked = denied.parameters
     if key == SMALLER_ROOM:
         actor.operator_role()
     if (remedy := find_remedy(history, denied, key, room_id)) is None:
         return None
+    request = build_remedy_request(history, denied, remedy, booking_id)
+    return CommandPlan(request._replace(over_capacity=key == SMALLER_ROOM), role)
+
+
+def build_remedy_request(history: RequestHistory, denied: Booking, remedy: Remedy, booking_id: str) -> ProgramRequest:
+    """Return the request that takes the place of a denied one, and remains its row's if a list made it."""
+    asked = denied.parameters
     request = ProgramRequest(
         denied.program,
         asked.classrooms,
@@ -96,19 +111,19 @@ def plan_offer(
         booking_id,
         partial=asked.partial or remedy.kind == RemedyKind.FEWER_ROOMS,
         fit=remedy_requirements(history, denied, remedy),
+        elsewhere=tuple(Substitute(dated_span_of(taken.meeting), taken.room) for taken in remedy.taken_dates),
     )
     if remedy.kind == RemedyKind.SEVERAL_ROOMS:
         request = request._replace(classrooms=0, partial=False)
     elif asked.classrooms + asked.labs == 1:
         request = request._replace(planned=remedy.rooms[0], planned_only=True)
-    request = inherit_denied_row_origin(history, denied.number, denied.faculty_id, request)
-    return CommandPlan(request._replace(over_capacity=key == SMALLER_ROOM), role)
+    return inherit_denied_row_origin(history, denied.number, denied.faculty_id, request)
 
 
 def may_undo_placement(history: RequestHistory, booking: Booking) -> bool:
     """Return whether a booking was made by hand for a denied section, and has not changed since."""
     last_step = booking.timeline()[-1]
-    is_unchanged = booking.state == CONFIRMED and last_step.seq == booking.confirmed_seq
+    is_unchanged = booking.state == CONFIRMED and last_step.seq == booked_seq(booking)
     if not is_unchanged or last_step.import_id:
         return False
     # A section whose denial was dismissed, as by the undo of its import, would not return to Today.

@@ -66,7 +66,8 @@ class CorrectionOrigin(NamedTuple):
     `panel_url` is set if it started from a booking's page, and leads to that page after the change.
     `previous_panel_url` leads to it before the change, and so after an undo. The preview of an undo shows `notes`,
     and links to `whole_term_url` if it leaves ended meetings alone. `read_notes` supplies notes that depend on other
-    bookings, and so must be read again for each preview.
+    bookings, and so must be read again for each preview. `makes_room_for` is the number of the request whose
+    page advised the correction, and to which the user returns afterwards.
     """
 
     kind: str
@@ -77,6 +78,7 @@ class CorrectionOrigin(NamedTuple):
     notes: tuple[str, ...] = ()
     whole_term_url: str = ""
     read_notes: Callable[[], tuple[str, ...]] | None = None
+    makes_room_for: int | None = None
 
 
 @dataclass(slots=True)

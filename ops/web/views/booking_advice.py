@@ -45,8 +45,13 @@ def build_remedy_offers(
         if remedy.kind == RemedyKind.MOVE_OTHER:
             when = hours_in_words(booking.requirements.hours, translate)
             fields = {"accion": "mover", "aula": remedy.rooms[0], "destino": remedy.to, "cuando": when}
+            fields |= {"para": str(booking.number), "motivo": translate("correct.to_make_room", name=booking.name)}
             url = url_with_query("/aulas/corregir", {"periodo": booking.term.name} | fields)
             yield Offer(text, translate("correct.mover"), url=url if person and person.operator else "")
+        elif booking.reported_state == CONFIRMED and remedy.kind == RemedyKind.NEARLY_FREE:
+            action = translate("shortfall.book", count=1, room=remedy.rooms[0])
+            url = url_with_query(f"{request_url(booking.number)}/aula", {"destino": remedy.rooms[0]})
+            yield Offer(text, action, url=url)
         elif booking.reported_state == CONFIRMED:
             when = hours_in_words(without_weeks(remedy.hours), translate)
             url = url_with_query(f"{request_url(booking.number)}/cambiar", {"cuando": when})

@@ -55,6 +55,7 @@ class Availability:
         # Bitmasks of rooms by times. Many sections have the same times, which keeps these small.
         self._used_rooms_by_times: defaultdict[Times, int] = defaultdict(int)
         self._closed_rooms_by_times: defaultdict[Times, int] = defaultdict(int)
+        self._taken_rooms_by_weekly_time: dict[tuple[int, int], Mapping[int, int]] = {}
 
     @classmethod
     def of(cls, history: RequestHistory, term: str) -> Availability:
@@ -85,6 +86,23 @@ class Availability:
             if free_mask & rooms and times.overlaps(wanted):
                 free_mask &= ~rooms
         return free_mask
+
+    def free_for_meeting(self, meeting: Times) -> int:
+        """Like `free_during`, but much faster if it is called for many dates of the same weekly times."""
+        free_mask = self.catalog.every
+        for start, end, wanted_weeks in meeting.spans:
+            for weeks, rooms in self._taken_rooms_by_weeks(start, end).items():
+                if weeks & wanted_weeks:
+                    free_mask &= ~rooms
+        return free_mask
+
+    def _taken_rooms_by_weeks(self, start: int, end: int) -> Mapping[int, int]:
+        if (start, end) not in self._taken_rooms_by_weekly_time:
+            rooms_by_weeks = defaultdict[int, int](int)
+            for times, rooms in (*self._used_rooms_by_times.items(), *self._closed_rooms_by_times.items()):
+                rooms_by_weeks[times.weeks_during(start, end)] |= rooms
+            self._taken_rooms_by_weekly_time[start, end] = rooms_by_weeks
+        return self._taken_rooms_by_weekly_time[start, end]
 
     def free_rooms_on(self, day: date) -> DayAvailability:
         """Return the free rooms on a day of the term. Without dates, a room must be free on that weekday every week."""

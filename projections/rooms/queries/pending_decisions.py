@@ -27,6 +27,7 @@ from projections.rooms.queries.availability import Availability
 from projections.rooms.queries.denial_trace import DenialTrace
 from projections.rooms.queries.placements import PlacedSection, PlacementQuery, RoomShortage
 from projections.rooms.queries.room_uses import RoomUse, occupants, uses_in_other_terms
+from projections.rooms.queries.unplaced_meetings import UnplacedMeetings
 from projections.rooms.queries.upcoming import are_meetings_over, first_remaining_day
 
 NO_ROOM: Final = "no_room"
@@ -44,7 +45,7 @@ KINDS: Final = (NO_ROOM, SOME_DATES, OVER_CAPACITY, CLOSED_ROOM, COLLISION, REMO
     "is_unsatisfiable",
     "other_term",
     "other_name",
-    later=[("free_rooms",), ("removed_account",), ("unseated",)],
+    later=[("free_rooms",), ("removed_account",), ("unseated",), ("has_free_dates",)],
 )
 class PendingSection(NamedTuple):
     """A section that needs a room, a larger one, one that no other term uses, or a removed person's successor.
@@ -60,6 +61,7 @@ class PendingSection(NamedTuple):
     free_rooms         if it lacks rooms or has `unseated` people, suitable ones that are free at `when`
     removed_account    the removed person who teaches at `when`, or who asked for the room
     unseated           the most people of its headcount who lack a seat. `fit.seats` is then the headcount
+    has_free_dates     whether a room is free for some of its meetings without one, although there are no `free_rooms`
     """
 
     kind: str
@@ -79,6 +81,12 @@ class PendingSection(NamedTuple):
     free_rooms: tuple[str, ...] = ()
     removed_account: str = ""
     unseated: int = 0
+    has_free_dates: bool = False
+
+    @property
+    def could_get_room(self) -> bool:
+        """Whether it has meetings without any room, and one is free for at least one of them."""
+        return not self.unseated and (bool(self.free_rooms) or self.has_free_dates)
 
 
 class PendingClosure(NamedTuple):
@@ -128,21 +136,25 @@ def pending_decisions(
         pending_section for pending_section in candidates if pending_section.when.times.overlaps(remaining_times)
     )
     free_during = cache(availability.free_during)  # many sections have the same times
+    now = Moment(today, minute)
     sections = []
     for section in upcoming_sections:
         if section.kind in (NO_ROOM, SOME_DATES) and not (section.granted or section.unseated):
             first_day = first_remaining_day(section.when.hours, calendar, today, minute)
             free_mask = free_during(section.when.times & (calendar.days(first_day) if calendar else ALWAYS))
-            if not are_meetings_over(section.when.hours, calendar, Moment(today, minute)):
+            if not are_meetings_over(section.when.hours, calendar, now):
                 free_rooms = _choose_free_rooms(history, section, availability.catalog, free_mask)
                 section = section._replace(free_rooms=free_rooms)
+                if not section.is_denied:
+                    booking = history.booking_by_number(section.request)
+                    section = _with_rooms_by_date(section, UnplacedMeetings(booking, now, availability))
             if section.fit.headcount and (people := history.booking_by_number(section.request).headcount):
                 section = section._replace(fit=section.fit._replace(seats=people))
         sections.append(section._replace(when=_without_past_dates(section.when, remaining_times)))
     sections.sort(
         key=lambda pending_section: (
             KINDS.index(pending_section.kind),
-            pending_section.larger is None and not pending_section.free_rooms,
+            pending_section.larger is None and not pending_section.free_rooms and not pending_section.has_free_dates,
             -pending_section.fit.seats,
             pending_section.request,
         )
@@ -191,6 +203,14 @@ def _choose_free_rooms(
     free_mask &= catalog.rooms_open_to(section.faculty_id)
     selection = choose_by_fit(catalog, free_mask, *counts, False, section.fit)
     return tuple(catalog.ids[position] for positions in selection or () for position in positions)
+
+
+def _with_rooms_by_date(section: PendingSection, unplaced: UnplacedMeetings) -> PendingSection:
+    """Name a booking's usual room if that is free again, or else note whether single meetings could get a room."""
+    usual_room = unplaced.usual_room
+    if unplaced.times and usual_room is not None and unplaced.times_free_in(usual_room.id) == unplaced.times:
+        return section._replace(free_rooms=(usual_room.id,))
+    return section._replace(has_free_dates=not section.free_rooms and unplaced.has_any_free_room)
 
 
 def _without_past_dates(dated_times: DatedTimes, remaining_times: Times) -> DatedTimes:

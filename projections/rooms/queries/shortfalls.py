@@ -6,16 +6,19 @@ from collections.abc import Iterator, Sequence
 from datetime import date
 from enum import StrEnum
 from functools import cached_property
+from itertools import groupby
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.catalog import LAB, Room, positions_in
 from projections.rooms.domain.headcount import with_headcount
-from projections.rooms.domain.meeting_times import Hours, without_weeks
+from projections.rooms.domain.meeting_times import Hours, hours_from_spans, without_weeks
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.periods import Times, union
-from projections.rooms.domain.requested_dates import is_single_date, resolve_dates
+from projections.rooms.domain.requested_dates import is_single_date, resolve_dates, span_on_date
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.domain.term_calendar import InvalidDates
+from projections.rooms.domain.taken_dates import TakenDate, may_have_taken_dates
+from projections.rooms.domain.term_calendar import InvalidDates, Occurrence
+from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.store import CONFIRMED, HELD, OccupiedRoom, RequestHistory
 from projections.rooms.policies.base import RoomSelection
 from projections.rooms.policies.best_fit import available_rooms, best_fit, catalog_index, rooms_suitable_for
@@ -31,6 +34,7 @@ from projections.rooms.queries.explanations import (
 )
 from projections.rooms.queries.occupancy import Occupancy
 from projections.rooms.queries.pending_decisions import open_denials
+from projections.rooms.queries.taken_dates import taken_meetings_by_room
 from projections.rooms.queries.upcoming import (
     are_meetings_over,
     first_remaining_day,
@@ -61,13 +65,15 @@ class RemedyKind(StrEnum):
     WITHOUT_FEATURE = "without_feature"
     FEWER_ROOMS = "fewer_rooms"
     SEVERAL_ROOMS = "several_rooms"
+    NEARLY_FREE = "nearly_free"
 
 
+@added_fields("taken_dates")
 class Remedy(NamedTuple):
     """One change after which a denied request would get `rooms`, if it were sent again now.
 
-    Depending on `kind`, the change is other `hours`, doing without `feature`, or moving the request named `other` to
-    the room `to`.
+    Depending on `kind`, the change is other `hours`, doing without `feature`, moving the request named `other` to the
+    room `to`, or meeting elsewhere on `taken_dates`.
     """
 
     kind: RemedyKind
@@ -77,6 +83,7 @@ class Remedy(NamedTuple):
     feature: str = ""
     other: str = ""
     to: str = ""
+    taken_dates: Sequence[TakenDate] = ()
 
     def applied_to(self, requirements: Requirements) -> Requirements:
         """Return the requirements with this remedy's change."""
@@ -159,8 +166,14 @@ def shortfall_of(
 
 def other_times_for(history: RequestHistory, number: int, today: date, minute: int = 0) -> list[Remedy]:
     """Return other weekly hours at which a booking that has lost its room would find one."""
-    remedies = _Remedies(history, number, today, minute).find_all()
+    remedies = remedies_for_lost_room(history, number, today, minute)
     return [remedy for remedy in remedies if remedy.kind == RemedyKind.OTHER_TIME]
+
+
+def remedies_for_lost_room(history: RequestHistory, number: int, today: date, minute: int = 0) -> list[Remedy]:
+    """Return the best nearly free room for a booking that has lost its own, followed by `other_times_for`."""
+    remedies = _Remedies(history, number, today, minute).find_all()
+    return [remedy for remedy in remedies if remedy.kind in (RemedyKind.NEARLY_FREE, RemedyKind.OTHER_TIME)]
 
 
 def smaller_rooms_for(history: RequestHistory, number: int, today: date, minute: int = 0) -> list[Room]:
@@ -224,6 +237,7 @@ class _Remedies:
             yield Remedy(RemedyKind.ASK_AGAIN, rooms)
             return
         if self._parameters.classrooms + self._parameters.labs == 1:
+            yield from self._nearly_free_room()
             yield from self._several_rooms()
             yield from self._find_move_remedies()
         if requirements.hours and not requirements.dates:
@@ -252,6 +266,44 @@ class _Remedies:
             ):
                 rooms.append(room)
         return sorted(rooms, key=lambda room: -room.seats)
+
+    def _nearly_free_room(self) -> Iterator[Remedy]:
+        """Yield the suitable room with the fewest taken dates, and a substitute for each date that has one."""
+        catalog, requirements = self._catalog, self._requirements
+        if self._calendar is None or not may_have_taken_dates(self._booking.requirements, self._booking.room_count):
+            return
+        suitable = rooms_suitable_for(catalog, requirements)
+        taken_meetings = taken_meetings_by_room(catalog, self._calendar, self._times, suitable, self._free_rooms_during)
+        for _, positions in groupby(taken_meetings, key=lambda position: len(taken_meetings[position])):
+            rooms = self._choose_rooms(requirements, catalog.mask(positions))
+            # A preference may select a joined room, which can be taken more often than each of its parts.
+            if rooms and (position := catalog.ids.index(rooms[0])) in taken_meetings:
+                taken_dates = self._find_substitutes(position, taken_meetings[position])
+                yield Remedy(RemedyKind.NEARLY_FREE, rooms, taken_dates=tuple(taken_dates))
+                return
+
+    def _find_substitutes(self, position: int, meetings: Sequence[Occurrence]) -> Iterator[TakenDate]:
+        assert self._calendar is not None
+        earlier_substitutes = 0
+        for meeting in meetings:
+            times = Times((span_on_date(*meeting, self._calendar),))
+            free_mask = self._free_rooms_during(times)
+            # Students should have to find as few rooms as possible.
+            rooms = self._choose_rooms(self._requirements, free_mask & earlier_substitutes)
+            rooms = rooms or self._choose_rooms(self._requirements, free_mask)
+            earlier_substitutes |= self._catalog.mask(map(self._catalog.ids.index, rooms))
+            yield TakenDate(meeting, rooms[0] if rooms else "", self._occupant_name(position, times))
+
+    def _free_rooms_during(self, meeting: Times) -> int:
+        return self._occupancy.free_rooms(self._faculty_id, hours_from_spans(meeting.spans, skips_breaks=False))
+
+    def _occupant_name(self, position: int, meeting: Times) -> str:
+        """Return the name of a booking that has a room during a meeting, or "" if the room is merely closed."""
+        hours = hours_from_spans(meeting.spans, skips_breaks=False)
+        parts = self._catalog.bits[position]
+        holders = list(self._occupancy.conflicting_occupants(hours, parts))
+        holders += [use.holder for use in self._occupancy.conflicting_uses(hours) if use.holder and use.rooms & parts]
+        return self._history.booking(holders[0].row).name if holders else ""
 
     def _several_rooms(self) -> Iterator[Remedy]:
         """Yield the classrooms over which an exam or another event could be spread."""

@@ -104,7 +104,8 @@ def pending_decision_groups(
             yield DecisionGroup(kind, sum(len(closure.rooms) for closure in closures), total, rows)
         else:
             rows = [_section_row(history, *entry, person, translate) for entry in sections[visible]]
-            yield DecisionGroup(kind, total, total, rows, sum(bool(section.free_rooms) for _, section in sections))
+            placeable_count = sum(bool(section.free_rooms) or section.has_free_dates for _, section in sections)
+            yield DecisionGroup(kind, total, total, rows, placeable_count)
 
 
 def _section_row(

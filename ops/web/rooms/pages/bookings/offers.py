@@ -16,6 +16,7 @@ from starlette.responses import RedirectResponse, Response
 
 from nodes.rooms import principals
 from nodes.rooms.wire.schema import UNKNOWN, Res
+from ops.config.time_zone import today
 from ops.services.bookings.denials import (
     SMALLER_ROOM,
     find_remedy,
@@ -30,6 +31,7 @@ from ops.services.terms.term_dates import find_term_calendar
 from ops.text.dates import date_range_in_words
 from ops.text.meeting_times import hours_with_full_day_names
 from ops.text.room_ranges import abbreviate_room_ids
+from ops.text.taken_dates import taken_dates_in_words
 from ops.text.translations import Translations
 from ops.web.actions.commands import CommandSender, wait_for_request_number
 from ops.web.actions.page_action import PageAction
@@ -48,6 +50,7 @@ from projections.rooms.history import store
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.pending_decisions import NO_ROOM
+from projections.rooms.queries.request_schedules import room_ids_of
 from projections.rooms.queries.shortfalls import Remedy, RemedyKind
 
 
@@ -96,7 +99,7 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
         if not may_undo_placement(history, booking):
             return RedirectResponse(url, 303)
         if request.method != "POST":
-            rooms = abbreviate_room_ids(booking.proposed_room_ids)
+            rooms = abbreviate_room_ids(room_ids_of(booking, today()))
             return render_template(request, "rooms/offer_undo.html", booking=booking, rooms=rooms)
         plan = plan_offer_undo(history, person.actor, booking, translate("offer.undo_reason"))
         action = PageAction(request, "undid a booking", transaction=booking.transaction_id)
@@ -158,3 +161,7 @@ def _describe_meetings(
     if meetings := calendar.occurrences(requested_times(calendar, times)):
         dates = date_range_in_words(meetings[0].day, meetings[-1].day, translate)
         yield translate("offer.meetings", count=len(meetings), dates=dates)
+    if remedy.taken_dates:
+        yield f"{taken_dates_in_words(remedy.rooms[0], remedy.taken_dates, translate)}."
+    if unplaced_count := sum(not taken.room for taken in remedy.taken_dates):
+        yield translate("offer.unplaced", count=unplaced_count)

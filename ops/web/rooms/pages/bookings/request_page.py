@@ -14,6 +14,7 @@ from starlette.responses import Response
 from nodes.rooms import principals
 from ops.config.time_zone import current_moment, today
 from ops.text.actors import actor_in_words
+from ops.text.effects import effect_sentences
 from ops.text.instructors import clashes_in_words, instructors_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.reasons import translated_reason
@@ -47,13 +48,16 @@ from projections.rooms.domain.meeting_times import restrict_to_weeks
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, DENIED, EXPIRED, HELD, REJECTED, RELEASED, RequestHistory
 from projections.rooms.queries.clashes import clashes_of_booking
+from projections.rooms.queries.effects import effects_of_event
 from projections.rooms.queries.explanations import build_explanation
 from projections.rooms.queries.request_schedules import Schedule, past_placements_of, room_ids_of, schedule_of
-from projections.rooms.queries.shortfalls import other_times_for, shortfall_of
+from projections.rooms.queries.shortfalls import remedies_for_lost_room, shortfall_of
+from projections.rooms.queries.taken_dates import booked_seq
 from projections.rooms.queries.visibility import Reader
 
 LINKED_ROOMS_MAX: Final = 2
 """More rooms than this, for all meetings, are summarized by building."""
+_NUMBER_CHARS_MAX: Final = 15
 
 
 class HistoryEntry(NamedTuple):
@@ -96,7 +100,9 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         is_changeable = may_amend_request(person, booking)
         last = entries[0].seq
         may_answer = booking.is_pending_request and principal_for_faculty(person, booking.faculty_id) is not None
-        may_undo = (is_changeable or booking.is_restorable) and principal_for_undo(person, history, last)
+        is_as_booked = last == booked_seq(booking)
+        is_undoable = (is_changeable or booking.is_restorable) and not is_as_booked
+        may_undo = is_undoable and principal_for_undo(person, history, last)
         return render_template(
             request,
             "rooms/request.html",
@@ -105,10 +111,13 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
             **_room_context(history, booking, schedule, translate),
             **await explanation_context(request, booking, upcoming_schedule),
             **placement_context(history, booking, person),
+            **_move_context(request, history, number),
             **_why_not_context(request, history, number),
             instructors=list(instructors_in_words(requirements, booking.calendar, translate)),
             may_assign=history.directory.format_level >= SETTINGS_LEVEL,
             entries=entries,
+            is_as_booked=is_as_booked,
+            is_divided=bool(booking.revision_seqs),
             undo_url=undo_url(last, named_meeting.url if named_meeting else request_url(number)) if may_undo else "",
             arrows=list(_sequence_diagram_arrows(booking, translate)),
             hash=await follower.batch_hash_at(last),
@@ -132,7 +141,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         shortfall = await workers.call(find_shortfall) if booking.state == DENIED else find_shortfall()
         remedies = shortfall.remedies
         if schedule.unplaced is not None and not schedule.placements and may_amend_request(person, booking):
-            remedies = await workers.call(partial(other_times_for, history, booking.number, now.day, now.minute))
+            remedies = await workers.call(partial(remedies_for_lost_room, history, booking.number, now.day, now.minute))
         competitors = map(history.booking_by_number, shortfall.competitors)
         # A section gets offers instead. A request for whole weeks can only be made again with other numbers.
         may_ask_again = booking.reported_state in (DENIED, REJECTED, EXPIRED) and not booking.hours
@@ -159,6 +168,19 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         PageRoute(PATH + "/{number:int}", show_request_page, Access.STAFF),
         PageRoute(MEETING_PATH, show_request_page, Access.STAFF),
     ]
+
+
+def _move_context(request: Request, history: RequestHistory, number: int) -> dict[str, Any]:
+    """Describe the correction with which the user has just made room for this request."""
+    text = request.query_params.get("traslado", "")[:_NUMBER_CHARS_MAX]
+    seq = int(text) if text.isascii() and text.isdecimal() else 0
+    if principal_for_undo(current_user(request), history, seq) is None:
+        return {"moves": ()}
+    translate = translations_for(request)
+    moves = []
+    for effect in effects_of_event(history, seq):
+        moves += [f"{effect.name}: {sentence}" for sentence in effect_sentences(effect, translate)]
+    return {"moves": moves, "move_undo_url": undo_url(seq, request_url(number))}
 
 
 def _why_not_context(request: Request, history: RequestHistory, number: int) -> dict[str, Any]:

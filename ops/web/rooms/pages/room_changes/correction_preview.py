@@ -24,7 +24,8 @@ from ops.config.time_zone import current_moment, today
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.correction_effects import applied_effects
 from ops.services.bookings.correction_scope import CorrectionScope
-from ops.services.bookings.corrections import find_concurrent_changes, room_search
+from ops.services.bookings.corrections import find_concurrent_changes
+from ops.services.bookings.missing_rooms import plan_room_search
 from ops.services.bookings.undo import plan_undo
 from ops.services.server_requests import ignored_start_date_warning
 from ops.text.actors import actor_in_words
@@ -63,7 +64,7 @@ from ops.web.server import render_template, translations_for
 from ops.web.sessions import signed_in_user
 from ops.web.views.date_fields import parse_date_or_none
 from ops.web.views.default_scope import WHOLE_TERM_FIELD
-from ops.web.views.links import MEETING_PATH, day_url, undo_url, url_with_query
+from ops.web.views.links import MEETING_PATH, day_url, request_url, undo_url, url_with_query
 from ops.web.views.localization import blocking_request, redirect_with_refusal, refusal_in_words
 from ops.web.views.selected_meeting import require_booking_from_url
 from projections.rooms.commands import OVERTAKEN, CorrectPlacements
@@ -124,7 +125,7 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
         url = request.url.path
         reason = clean_text(str(form.get("motivo", "")))
         if pending_correction.result_seq is not None:
-            return RedirectResponse(url, 303)
+            return _redirect_to_result(pending_correction, url)
         if pending_correction.origin.panel_url:
             reason = reason or pending_correction.command.reason
         if find_name_error(reason):
@@ -151,7 +152,7 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
                 pending_correction.sections = applied_effects(
                     follower.history, command, pending_correction.result_seq, today()
                 )
-            return RedirectResponse(url, 303)
+            return _redirect_to_result(pending_correction, url)
         assert answer is None or isinstance(answer, Res), "only a CIE is answered with CER"
         pending_correction.is_sent = answer is None
         if answer is not None and answer.code == OVERTAKEN:
@@ -221,7 +222,8 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
             return _render_refusal_page(request, origin, translate("preview.lacks_none", section=booking.name))
         base = CorrectPlacements(str(uuid4()), booking.term.name, str(actor), translate("preview.reasons.find_room"))
         base = CorrectionScope.from_now().apply_to_command(base, booking.calendar)
-        plan = partial(room_search, base, booking.key)
+        room_id = request.query_params.get("destino", "")
+        plan = partial(plan_room_search, follower.history, base, number, current_moment(), room_id)
         return await redirect_to_preview(request, origin, plan(), plan)
 
     return [
@@ -230,6 +232,12 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
         PageRoute("/registro/{seq:int}/deshacer", preview_undo, Access.FACULTIES),
         PageRoute("/solicitudes/{number:int}/aula", preview_room_search, Access.FACULTIES),
     ]
+
+
+def _redirect_to_result(applied: PendingCorrection, preview_url: str) -> Response:
+    if (number := applied.origin.makes_room_for) is None or not applied.result_seq:
+        return RedirectResponse(preview_url, 303)
+    return RedirectResponse(url_with_query(request_url(number), {"traslado": str(applied.result_seq)}), 303)
 
 
 def _render_meeting_preview(

@@ -45,7 +45,7 @@ def test_each_role_sees_its_own_sections_and_actions(who, actions):
     assert [row.action for row in rows] == actions
     if who == "operator:ana":
         assert [row.detail for row in rows] == [
-            "October 14 to 21",
+            "October 14 to 21: a room is free for at least one of these meetings",
             "62 students, 30 seats in A-1. A-2 (70 seats) is free at those times.",
             "October 13 to 15: painting",
         ]
