@@ -109,6 +109,7 @@ def test_sections_in_shared_rooms_can_be_moved(site, browse, visit, tmp_path):
     page.click("Mover")
     form = visit.show(page)
     expect(form.locator("#chosen")).to_be_empty()
+    form.locator("#unsuitable summary").click()
     form.locator("label.soft input[value=B01-L01]").check()
     expect(form.locator("#chosen")).to_have_text("B01-L01: 35 estudiantes, 24 puestos")
     visit.check_look(form, "move")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from ops.services.bookings.corrections import CorrectionBuilder
@@ -11,7 +11,8 @@ from ops.text.placements import append_date_limits
 from ops.text.translations import Translations
 from ops.web.actions.commands import CLOSE, MOVE, REOPEN
 from ops.web.views.room_map import RoomMap, RoomMapBuilder
-from projections.rooms.domain.catalog import Room
+from projections.rooms.decisions.blocking_requests import suitable_rooms
+from projections.rooms.domain.catalog import LAB, Catalog, Room, positions_in
 from projections.rooms.domain.periods import ALWAYS, union
 from projections.rooms.queries.placements import Occupant
 from projections.rooms.queries.room_status import CLOSED, FREE, SHARED, TAKEN
@@ -24,12 +25,14 @@ class RoomChoices(NamedTuple):
     - `closures`: when a room is closed, if that is only part of the term
     - `capacity_warnings`: a warning, if the move or swap would leave a section with too few seats
     - `sections`: for a closure, the request numbers of the sections with meeting times in the room
+    - `unsuitable`: for a move, the rooms that lack seats or a feature, are of the wrong kind, or are kept for others
     """
 
     descriptions: Mapping[str, str]
     closures: Mapping[str, str]
     capacity_warnings: Mapping[str, str]
     sections: Mapping[str, Sequence[int]]
+    unsuitable: Collection[str] = ()
 
 
 def room_choices(
@@ -62,7 +65,8 @@ def room_choices(
         for room in free_rooms:
             if warning := _capacity_warning(departing_occupants, rooms[room], translate):
                 capacity_warnings[room] = warning
-        return RoomChoices(dict.fromkeys(free_rooms, ""), dates, capacity_warnings, {})
+        unsuitable = free_rooms - _suitable_room_ids(map_builder.catalog(current_map.term), departing_occupants)
+        return RoomChoices(dict.fromkeys(free_rooms, ""), dates, capacity_warnings, {}, unsuitable)
     if action == CLOSE:
         # A room that is closed for the rest of the term can still be closed beyond it.
         states = (FREE, TAKEN, SHARED, CLOSED) if current_map.calendar else (FREE, TAKEN, SHARED)
@@ -131,6 +135,14 @@ def _free_rooms(current_map: RoomMap, map_builder: RoomMapBuilder, departing_occ
         else [map_builder.get_room_map(current_map.term, hours=period.times) for period in periods] or [current_map]
     )
     return set.intersection(*map(_free_room_ids, maps))
+
+
+def _suitable_room_ids(catalog: Catalog, occupants: Sequence[Occupant]) -> set[str]:
+    rooms = catalog.every
+    for section, room_id, _ in occupants:
+        is_lab = catalog.rooms[catalog.ids.index(room_id)].kind == LAB
+        rooms &= suitable_rooms(catalog, section.faculty_id, section.fit, is_lab=is_lab)
+    return {catalog.ids[position] for position in positions_in(rooms)}
 
 
 def _free_room_ids(room_map: RoomMap) -> set[str]:

@@ -58,6 +58,7 @@ from ops.web.views.time_input import parse_hours_input
 from projections.rooms.commands import OVERTAKEN, CorrectPlacements
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.term_calendar import InvalidDates, parse_date
+from projections.rooms.history.booking import Booking
 from projections.rooms.queries.placements import Occupant
 
 ACTS: Final = MOVE, SWAP, CLOSE, REOPEN
@@ -70,6 +71,7 @@ IN_USE: Final = "IN_USE"
 
 NAMED_MAX: Final = 10
 TITLE_NAMES_MAX: Final = 3
+_NUMBER_CHARS_MAX: Final = 15
 
 
 def build_routes(
@@ -102,6 +104,11 @@ def build_routes(
             _parse_limits(fields, translations_for(request))
             return False
         return plan_steps(request, _parse_correction(fields, term, rooms, translations_for(request)), "") is None
+
+    def find_waiting_class(fields: Mapping[str, object]) -> Booking | None:
+        """Return the class for which a move frees a room. The field `para` is its number, and never an address."""
+        number = str(fields.get("para", ""))[:_NUMBER_CHARS_MAX]
+        return history.find_booking(int(number)) if number.isascii() and number.isdecimal() else None
 
     async def show_correction_form(request: Request) -> Response:
         requested_map = room_map_for_request(request, map_builder)
@@ -159,6 +166,7 @@ def build_routes(
             wrong=fields.get("mal"),
             when=fields.get("cuando", ""),
             who=[(section, summary) for section, summary in descriptions if summary],
+            waiting_class=find_waiting_class(fields),
             seq=history.seq,
             calendar=calendar,
             problem=problem,
@@ -177,7 +185,9 @@ def build_routes(
             fields |= {"aula": rooms[0], "destino": str(form.get("elegida", ""))[:500]}
         else:
             fields |= {"elegidas": selections.store(rooms)}
-        fields |= {name: str(form.get(name, "")).strip()[:500] for name in ("cuando", WHOLE_TERM_FIELD, *LIMITS)}
+        fields |= {
+            name: str(form.get(name, "")).strip()[:500] for name in ("cuando", "para", WHOLE_TERM_FIELD, *LIMITS)
+        }
         fields |= {"quedan": "1"} if action_name == CLOSE and not form.get("mudar") else {}
         return f"{PATH}?{urlencode({name: value for name, value in fields.items() if value})}"
 
@@ -246,6 +256,8 @@ def build_routes(
         kind, other_room = (SWAP, command.changes[0].to) if is_swap else (action_name, form.get("elegida"))
         subject = translate("reason.both", some=rooms[0], others=other_room) if kind == SWAP else None
         origin = CorrectionOrigin(kind, subject or _rooms_title(room_map, rooms, translate), url)
+        if waiting_class := find_waiting_class(form):
+            origin = origin._replace(makes_room_for=waiting_class.number)
         result = previews.redirect_if_changed_since(url, command, seq) or await previews.preview(
             origin, command, lambda: plan(correction, Attempt())
         )
