@@ -1,6 +1,7 @@
 """Fixtures for a term in which a list has a section that finds no room."""
 
 from itertools import count
+from uuid import uuid4
 
 import pytest
 
@@ -26,6 +27,24 @@ def import_list(site, term, tmp_path):
         return site.run("request", "--file", tmp_path / "list.csv", "--term", term, "--yes", code=code)
 
     return send
+
+
+def _book(site, term, name, when, seats):
+    """Book a room for faculty 2, by default the large one. Return the function that cancels the booking."""
+    booking = str(uuid4())
+    options = "--faculty", 2, "--term", term, "--when", when, "--seats", seats, "--transaction-id", booking
+    site.run("request", name, 1, 0, *options)
+    return lambda: site.run("release", booking, "--faculty", 2, "--reason", "cancelled")
+
+
+@pytest.fixture
+def book_event(site, term):
+    return lambda day, name="Open day", seats=100: _book(site, term, name, f"{day} 9-13", seats)
+
+
+@pytest.fixture
+def book_weekly(site, term):
+    return lambda when, seats=100: _book(site, term, "Weekly", when, seats)
 
 
 @pytest.fixture

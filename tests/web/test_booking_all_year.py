@@ -75,7 +75,8 @@ def test_series_across_terms_ignores_breaks_and_needs_a_room_that_is_free_in_bot
     assert page.text("#count") == "One suitable room is free."
     check_look(site.browse(page.url), "book-in-year")
     page.submit()
-    assert "Oak is not free at this time on March 2. Nothing was booked." in page.text("#rooms")
+    problem = page.text("#rooms [role=alert]")
+    assert problem.startswith("Oak is not free at this time on March 2.") and problem.endswith("Nothing was booked.")
     assert "Ash is booked for 22 meetings" in book(
         site, "2026-11-03", aula="Ash", repetir="semanal", ultimo="2027-03-30"
     ).text("main")

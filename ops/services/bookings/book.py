@@ -23,7 +23,8 @@ from ops.services.plans import Actor, CommandPlan, Note, ReadHistory
 from ops.text.translations import Translations
 from projections.rooms.domain.catalog import LAB, Room
 from projections.rooms.domain.headcount import with_headcount
-from projections.rooms.domain.requirements import EVENTS_PROGRAM, Requirements
+from projections.rooms.domain.requirements import EVENTS_PROGRAM, DatedSpan, Requirements
+from projections.rooms.domain.taken_dates import Substitute
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
 
 if TYPE_CHECKING:
@@ -38,6 +39,7 @@ class NewBooking:
     `term` is None for the current term, or the one that contains the dates. `rooms` asks for exactly those rooms,
     whatever their kind; if there are several, `fields.seats` is their total. `spread` asks for as many classrooms as
     that total needs; both room counts must then be 0. `is_event` means that `program` only repeats the detail `title`.
+    `without_room` are the meetings of a series that get no room, because its one chosen room is taken.
     """
 
     id: str
@@ -52,6 +54,7 @@ class NewBooking:
     is_event: bool = False
     fields: BookingFields = field(default_factory=BookingFields)
     days: DayRange = field(default_factory=DayRange)
+    without_room: Sequence[DatedSpan] = ()
 
     def __post_init__(self) -> None:
         for name in ("id", "program", "term"):
@@ -114,6 +117,7 @@ def build_request(
         labs = sum(room.kind == LAB for room in booking.rooms)
         request = request._replace(classrooms=len(ids) - labs, labs=labs)
         request = request._replace(planned=ids[0], also_planned=ids[1:], planned_only=True)
+        request = request._replace(elsewhere=tuple(map(Substitute, booking.without_room)))
     if not booking.fields.values and booking.days == DayRange():
         return request, ()
     read_calendar = cache(lambda: _find_calendar(read_history(), config, term or config.current_term))

@@ -31,22 +31,25 @@ from ops.web.views.date_fields import (
 from ops.web.views.links import format_time_input
 from ops.web.views.room_choice import free_until, room_problems, suitable_rooms, why_no_room_suits
 from ops.web.views.selected_meeting import has_ended
+from ops.web.views.taken_dates_choice import KEEP, SKIP, TakenDatesChoice
 from projections.rooms.domain.catalog import SEATS_MAX, Room
-from projections.rooms.domain.limits import LABELS_ASKED_MAX
+from projections.rooms.domain.limits import DATES_MAX, LABELS_ASKED_MAX
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, sorted_hours
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.periods import NEVER, Times
 from projections.rooms.domain.requested_dates import resolve_dates, span_on_date
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.series import Series
+from projections.rooms.domain.taken_dates import may_have_taken_dates
 from projections.rooms.domain.term_calendar import Occurrence, requested_times
 from projections.rooms.history.booking import Booking
 from projections.rooms.policies.fewest_rooms import rooms_for_headcount, total_seats
 from projections.rooms.queries.availability import Availability
+from projections.rooms.queries.taken_dates import taken_meetings_by_room
 
 FIELDS: Final = (
     "titulo", "fecha", "desde", "hasta", "personas", "repetir", "ultimo", "necesita", "facultad", "contacto", "aula",
-    "aulas", "nota", "periodo", "id", "omitir", "clase",
+    "aulas", "nota", "periodo", "id", "omitir", "clase", "ocupadas",
 )  # fmt: skip
 
 WEEKLY, BIWEEKLY, WORKDAYS = "semanal", "quincenal", "laborables"
@@ -64,9 +67,12 @@ class BookingForm:
     - `errors`: a message for each invalid field, under `aula` if the chosen room cannot be booked, and under
       `reglas` if the booking breaks a rule of the term
     - `meetings`, `free_rooms`: empty until the dates, times, people and features are valid
+    - `nearly_free_rooms`: for a series, the taken meetings of each nearly free room, beginning with the fewest
+    - `taken_choice`: what the user chose to do on the taken dates of `room`, from the field `ocupadas`
     - `excluded_rooms`: the suitable free rooms that a rule of the term removes from `free_rooms`
     - `rooms`: the chosen rooms, from `aulas` (ids separated by tabs) or else `aula`. `room` is set only by `aula`
     - `combinable_rooms`, `checked_rooms`: the checkboxes with which staff spread the people over several rooms
+    - `proposed_rooms`: the rooms that the form would check, if it did not list nearly free rooms instead
     """
 
     def __init__(
@@ -96,6 +102,9 @@ class BookingForm:
         self.meetings: Sequence[Occurrence] = ()
         self.free_rooms: Sequence[Room] = ()
         self.excluded_rooms: Sequence[Room] = ()
+        self.nearly_free_rooms: Mapping[Room, Sequence[Occurrence]] = {}
+        self.proposed_rooms: Sequence[Room] = ()
+        self.taken_choice: TakenDatesChoice | None = None
         self._requirements = Requirements()
         self._fields = BookingFields()
         self._days = DayRange()
@@ -112,26 +121,75 @@ class BookingForm:
             return
         stated = Requirements(**self._fields.values)
         self._requirements = apply_date_range(stated, self.calendar, self._days.first, self._days.last)
-        hours = resolve_dates(self._requirements, self.calendar).times
-        times = requested_times(self.calendar, hours)
+        resolved = resolve_dates(self._requirements, self.calendar)
+        times = requested_times(self.calendar, resolved.times)
         self.meetings = self.calendar.occurrences(times)
         self._is_in_break = limits.find_break(self._requirements, self.calendar) is not None
         candidates = self._rooms_free_during(times)
         self.free_rooms = limits.allowed_rooms(candidates, self._requirements, self.calendar)
         allowed = set(self.free_rooms)
         self.excluded_rooms = [room for room in candidates if room not in allowed]
+        self.nearly_free_rooms = self._find_nearly_free_rooms(resolved)
+        if self.room is not None and self.room not in candidates:
+            self.taken_choice = TakenDatesChoice.parse(values["ocupadas"], self.meetings, self._taken_date_actions)
         if violation := limits.find_violation(self._requirements, self.calendar, self.room):
             self.errors["reglas"] = violation_in_words(*violation, translate)
             return
         if problems := " ".join(self._room_problems(times)):
             self.errors["aula"] = problems
+        if self.taken_meetings:
+            self._require_taken_choice()
         if is_spread or not (self.free_rooms or limits.is_for_requester):
             free = self._rooms_free_during(times, of_any_size=True)
             checked = self.rooms if is_spread else self._propose_rooms(times)
             self.lacks_seats_in_total = not checked and total_seats(free) > 0
-            if checked:
+            if self.nearly_free_rooms and not is_spread:  # one room on most dates usually beats several on all
+                self.proposed_rooms = checked
+            elif checked:
                 self.checked_rooms = [room for room in checked if room in free]
                 self.combinable_rooms = sorted(free, key=lambda room: (room not in checked, -room.seats))
+
+    @property
+    def taken_meetings(self) -> Sequence[Occurrence]:
+        """The meetings for which the chosen room is taken, if it is nearly free."""
+        return self.nearly_free_rooms.get(self.room, ()) if self.room else ()
+
+    @property
+    def _taken_date_actions(self) -> Sequence[str]:
+        actions = []
+        if len(self.meetings) <= DATES_MAX:  # the other meetings are sent as a list of dates
+            actions.append(SKIP)
+        if not self.limits.is_for_requester:  # a meeting without a room is a task for the staff
+            actions.append(KEEP)
+        return actions
+
+    def taken_choices(self) -> list[TakenDatesChoice]:
+        return [TakenDatesChoice(action, tuple(self.taken_meetings)) for action in self._taken_date_actions]
+
+    def days_in_words(self, meetings: Sequence[Occurrence]) -> str:
+        return join_with_and([date_in_words(meeting.day, self._translate) for meeting in meetings], self._translate)
+
+    def _find_nearly_free_rooms(self, resolved: Requirements) -> dict[Room, list[Occurrence]]:
+        if not (may_have_taken_dates(resolved, room_count=1) and self._taken_date_actions):
+            return {}
+        catalog = self._availability.catalog
+        usable = suitable_rooms(catalog, catalog.every & catalog.rooms_open_to(self._faculty_id), self._requirements)
+        rooms = self.limits.allowed_rooms(usable, self._requirements, self.calendar)
+        positions = {room: position for position, room in enumerate(catalog.rooms)}
+        mask = sum(1 << positions[room] for room in rooms)
+        taken = taken_meetings_by_room(
+            catalog, self.calendar, resolved.times, mask, self._availability.free_for_meeting
+        )
+        nearly_free = [room for room in rooms if positions[room] in taken]
+        nearly_free.sort(key=lambda room: len(taken[positions[room]]))
+        return {room: taken[positions[room]] for room in nearly_free}
+
+    def _require_taken_choice(self) -> None:
+        """Accept a nearly free room once the user has decided about exactly the dates on which it is taken now."""
+        if self.taken_choice in self.taken_choices():
+            del self.errors["aula"]
+        else:
+            self.errors["aula"] += f" {self._translate('book.taken.undecided', count=len(self.taken_meetings))}"
 
     def _propose_rooms(self, times: Times) -> list[Room]:
         catalog, people = self._availability.catalog, self._requirements.seats
@@ -169,7 +227,14 @@ class BookingForm:
             fields=replace(self._fields, details=tuple(details.items())),
             days=self._days,
         )
+        if self.taken_choice is not None:
+            event = self.taken_choice.apply_to(event, self.meetings)
         return event if self._class is None else self._class.apply_to(event)
+
+    @property
+    def first_meeting_in_room(self) -> Occurrence:
+        taken = self.taken_choice.meetings if self.taken_choice else ()
+        return next(meeting for meeting in self.meetings if meeting not in taken)
 
     def room_ids_without_approval(self) -> set[str]:
         """Return the free rooms that a requester gets at once."""

@@ -4,7 +4,7 @@ import { fetched } from "/static/live.js";
 
 const DELAY_MS = 250;
 const PRIVATE = ["contacto", "nota"]; // never in a URL, which proxies log
-const WITHOUT_EFFECT = ["titulo", "clase", "aula", "aulas", ...PRIVATE];
+const WITHOUT_EFFECT = ["titulo", "clase", "aula", "aulas", "ocupadas", ...PRIVATE];
 
 const form = document.getElementById("booking");
 const { desde: start, hasta: end, ultimo: until, ultimo_propuesto: proposedUntil } = form.elements;
@@ -26,7 +26,7 @@ async function refresh({ keepsRooms }) {
   if (address() !== requested) return refresh({ keepsRooms }); // the form changed during the fetch
   document.title = fresh.title;
   document.getElementById("heading").replaceWith(fresh.getElementById("heading"));
-  if (keepsRooms) return;
+  if (keepsRooms) return showTakenDates(fresh);
   showErrors(fresh);
   const rooms = document.getElementById("rooms");
   const hadFocus = rooms.contains(document.activeElement);
@@ -35,6 +35,15 @@ async function refresh({ keepsRooms }) {
   if (hadFocus) (form.querySelector("#rooms :checked") ?? form.querySelector("#rooms input, #rooms button"))?.focus();
   const status = form.querySelector("#rooms .note") ?? document.getElementById("count");
   document.getElementById("announcement").textContent = status?.textContent ?? "";
+}
+
+/** Ask about the dates on which the chosen room is taken, unless the user is answering that question. */
+function showTakenDates(fresh) {
+  const question = document.getElementById("taken-dates");
+  const freshQuestion = fresh.getElementById("taken-dates");
+  if (!question || !freshQuestion || question.contains(document.activeElement)) return;
+  question.replaceWith(freshQuestion);
+  document.getElementById("announcement").textContent = freshQuestion.querySelector("legend")?.textContent ?? "";
 }
 
 /** Take over the values that depend on the term of the chosen dates, or on the class. */
@@ -86,7 +95,7 @@ form.addEventListener("input", ({ target }) => {
     hasChosenRooms = true;
     showTotal();
   }
-  if (target.name === "aula" || target.name === "aulas") {
+  if (["aula", "aulas", "ocupadas"].includes(target.name)) {
     form.querySelector("#rooms .note")?.remove();
     form.querySelector("#rooms .unavailable")?.remove();
     refresh({ keepsRooms: true });

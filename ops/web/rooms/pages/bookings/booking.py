@@ -231,6 +231,8 @@ def build_routes(
             if year is None or year.name != form["abrir"]:
                 return redirect_to_form(request, BOOKING_PATH, values)
             return await open_year(request, values, year)
+        if proposed_rooms := str(form.get("combinar", ""))[:_LIST_CHARS_MAX]:
+            return redirect_to_form(request, BOOKING_PATH, values | {"aulas": proposed_rooms}, "#rooms")
         if suggested := str(form.get("sugerida", "")):
             values["desde"], _, values["hasta"] = suggested.partition("-")
         if suggested or "actualizar" in form:
@@ -277,7 +279,7 @@ def build_routes(
         if person.is_requester:
             redirect = RedirectResponse(f"{request_url(number)}?enviada=1", 303)
         else:
-            day, start, _ = booking.meetings[0]
+            day, start, _ = booking.first_meeting_in_room
             redirect = RedirectResponse(f"{meeting_url(number, day, start)}&reservada=1", 303)
         discard_draft(request, redirect)
         return redirect
@@ -297,7 +299,8 @@ def _read_form_values(fields: FormData | QueryParams, draft: Mapping[str, str]) 
     values = {name: str(fields.get(name, draft.get(name, ""))).strip()[:_VALUE_CHARS_MAX] for name in FIELDS}
     if values["ultimo"] == fields.get(_PROPOSED_UNTIL):
         values["ultimo"] = ""
-    values["omitir"] = str(fields.get("omitir", ""))[:_LIST_CHARS_MAX]
+    for name in ("omitir", "ocupadas"):
+        values[name] = str(fields.get(name, ""))[:_LIST_CHARS_MAX]
     return values | {"aulas": "\t".join(map(str, fields.getlist("aulas")))[:_LIST_CHARS_MAX]}
 
 

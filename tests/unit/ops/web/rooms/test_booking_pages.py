@@ -68,7 +68,8 @@ def offered(html):
 )
 def test_form_lists_and_counts_the_rooms_that_are_free_for_everything_entered(campus, site, query, rooms):
     campus.correct(closes=("A2",), **on("2027-04-05"))
-    assert offered(site.get(FORM + query)) == rooms
+    free_rooms, _, _ = site.get(FORM + query).partition('id="nearly-free"')
+    assert offered(free_rooms) == rooms
     assert ("No", "One", "2", "3")[len(rooms)] + " suitable room" in site.text(FORM + query)
 
 
