@@ -360,7 +360,7 @@ def test_a_user_who_is_listed_only_as_operator_books_for_any_faculty(site, room)
 
 
 def test_an_imported_section_names_and_links_the_request_that_blocks_it(site, lecturer, room):
-    url = ask(lecturer, room, "In the way")
+    url = ask(lecturer, room, "In the way", repetir="semanal")
     site.run("request", "--faculty", 1, f"Booked {room}", 1, 0, "--when", "We 15-16", "--need", room)
     rows = f"1,Blocked {room},We 13-15,{room}\n1,Blocked twice {room},We 14-16,{room}"
     page = ProxyClient(site, OPERATOR, f"/pedir/lista?periodo={TERM}")
@@ -380,7 +380,7 @@ def test_a_changed_row_names_the_request_that_blocks_it(site, lecturer, room, tm
 
 
 def test_a_section_that_loses_its_named_room_names_the_request(site, lecturer, room, tmp_path):
-    url, path = ask(lecturer, room, "In the way"), tmp_path / "courses.csv"
+    url, path = ask(lecturer, room, "In the way", repetir="semanal"), tmp_path / "courses.csv"
     path.write_text(f"Faculty,Course,Hours,Room\n1,Named {room},We 14-15,{room}")
     output = " ".join(site.run("import", path, "--term", TERM, "--keep-rooms", "--yes").split())
     assert f"{room} is held for pending request {number_in(url)}, In the way" in output
