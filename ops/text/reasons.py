@@ -15,6 +15,7 @@ HOURS_CHANGED: Final = "its hours were changed"
 ROW_MISSING: Final = "its row is no longer in the list"
 MOVED_FOR_LIST: Final = "to make room for the sections of a list"
 IMPORT_UNDONE: Final = "the import was undone"
+FREE_ROOM_BOOKED: Final = "a room became free"
 REVOKED: Final = "revoked"
 SIGNED_OUT: Final = "signed out"
 OTHER_ROOM: Final = "approved with another room"
@@ -26,6 +27,7 @@ _OWN_REASONS: Final = {
     HOURS_CHANGED: "story.hours_changed",
     ROW_MISSING: "story.row_missing",
     MOVED_FOR_LIST: "story.moved_for_list",
+    FREE_ROOM_BOOKED: "story.free_room_booked",
     IMPORT_UNDONE: "story.import_undone",
     AROUND_TAKEN_DATES: "story.around_taken_dates",
 }

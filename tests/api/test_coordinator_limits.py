@@ -96,6 +96,9 @@ WITHOUT_BOOKINGS = {
 }  # fmt: skip
 """The forms that send no booking command. The test of every route still submits them, except the sign-out."""
 
+WITHOUT_NAMED_BOOKINGS = {"/hoy/reservar"}
+"""The forms that select the user's own bookings themselves, so that there is nothing to refuse."""
+
 
 @pytest.fixture(scope="module")
 def operator(api):
@@ -305,7 +308,7 @@ def test_every_form_has_an_attempt(api):
     attempts = (*FOR_OWN_FACULTY.values(), *FOR_OPERATORS.values())
     tried = {re.sub(r"\{.*?\}", "*", attempt.url.partition("?")[0]) for attempt in attempts if attempt.method == "POST"}
     forms = {path for method, path in page_routes(api.directory) if method != "GET"} - WITHOUT_BOOKINGS
-    assert {re.sub(r"\{.*?\}", "*", path) for path in forms} == tried
+    assert {re.sub(r"\{.*?\}", "*", path) for path in forms - WITHOUT_NAMED_BOOKINGS} == tried
 
 
 def test_no_route_lets_a_coordinator_change_another_facultys_booking(api, writer, coordinator, scenes):

@@ -35,6 +35,7 @@ from ops.web.rooms.pages.bookings import (
     request_actions,
     request_page,
     requests,
+    room_batch,
 )
 from ops.web.rooms.pages.lecturers import my_week, own_booking
 from ops.web.rooms.pages.room_changes import correction_preview, corrections
@@ -83,6 +84,7 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
             *my_week.build_routes(follower.history),
             *own_booking.build_routes(follower, commands),
             *request_page.build_routes(follower, map_builder),
+            *room_batch.build_routes(config, follower),
             *offers.build_routes(follower, commands),
             *meeting_changes.build_routes(follower, map_builder, previews),
             *imports.build_routes(config, directory, follower, map_builder, uploads),

@@ -25,6 +25,7 @@ from ops.web.live.overviews import OverviewCache
 from ops.web.rooms.pages.administration.first_steps import first_steps
 from ops.web.rooms.pages.approvals.answers import ResultStore, pending_requests_context
 from ops.web.rooms.pages.bookings.new_request import bookable_faculties
+from ops.web.rooms.pages.bookings.room_batch import room_batch_context
 from ops.web.rooms.pages.pending_decisions import PAGE_ROWS, pending_decision_groups, user_faculty_ids
 from ops.web.rooms.pages.tour import LIST_PATH, tour_links
 from ops.web.routes import Access, PageRoute
@@ -127,6 +128,7 @@ def build_routes(
             rules=history.rules(overview.term),
             name_warnings=room_name_warnings(history, translate) if operator_principal(person) else (),
             **pending_requests_context(request, history, answer_results),
+            **room_batch_context(request, history, overviews),
             tour_links=tour_links(directory, person, overview),
             tour_list_url=LIST_PATH,
         )

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from ops.services.bookings.room_batch import is_room_batch
 from ops.text.actors import person_in_words
 from ops.text.translations import Translations
 from ops.web.actions.import_archive import StoredFile
@@ -23,6 +24,7 @@ class ImportRow(NamedTuple):
     person: str = ""
     undo_id: str = ""
     undone_us: int = 0
+    is_room_batch: bool = False
 
 
 def import_result_in_words(summary: ImportSummary, translate: Translations) -> str:
@@ -52,6 +54,7 @@ def import_rows_by_term(
             person=person_in_words(history, first_seq, translate),
             undo_id=logged.id if is_open and may_undo else "",
             undone_us=history.ts_us(logged.undo_seqs[-1]) if logged.undo_seqs else 0,
+            is_room_batch=is_room_batch(logged.id),
         )
         rows.setdefault(summary.term, []).append(row)
     # These files changed nothing, or were stored by a release that did not record their import.

@@ -14,6 +14,7 @@ from starlette.responses import RedirectResponse, Response
 
 from nodes.config.cluster import ClusterConfig
 from ops.errors import OperationError
+from ops.services.bookings.room_batch import is_room_batch
 from ops.services.errors import Forbidden
 from ops.services.imports.errors import ImportNotFound, ImportRefused
 from ops.services.imports.undo_sending import UndoPreview, may_undo_import
@@ -51,13 +52,14 @@ def build_routes(config: ClusterConfig, follower: LogFollower) -> Sequence[PageR
         translate = translations_for(request)
         history = follower.history
         import_id = request.path_params["import_id"]
+        is_batch = is_room_batch(import_id)
         whole_term = "1" if request.query_params.get(WHOLE_TERM_FIELD) else ""
         workers = get_site_context(request).download_workers
         result_url = url_with_query(request.url.path, {"enviado": "1", WHOLE_TERM_FIELD: whole_term})
         if (undo := running.get(import_id)) and may_undo_import(person.actor, undo.imported):
             if request.method == "POST":
                 return RedirectResponse(result_url, 303)
-            return render_template(request, "rooms/import_undo.html", stage="sending", job=undo.job)
+            return render_template(request, "rooms/import_undo.html", stage="sending", job=undo.job, is_batch=is_batch)
         job = UndoJob(config, follower, workers, person)
         try:
             preview = await job.preview(import_id, whole_term=bool(whole_term))
@@ -88,6 +90,7 @@ def build_routes(config: ClusterConfig, follower: LogFollower) -> Sequence[PageR
             request,
             "rooms/import_undo.html",
             stage=stage,
+            is_batch=is_batch,
             term=imported.term,
             imported_us=history.ts_us(imported.first_seq),
             importer=person_in_words(history, imported.first_seq, translate),

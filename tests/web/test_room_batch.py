@@ -1,0 +1,196 @@
+"""Book all that have a free room: one preview, one confirmation and one undo."""
+
+import pytest
+
+from ops.log.local_log import LocalLog
+from ops.web.actions import room_batch
+from tests.web.denied_sections import SETTINGS as SETTINGS
+from tests.web.denied_sections import book_event as book_event
+from tests.web.denied_sections import book_weekly as book_weekly
+from tests.web.denied_sections import import_list as import_list
+from tests.web.denied_sections import term as term
+
+HEADER = "Faculty,Course,Students,Hours\n"
+COURSES = f"{HEADER}1,Health,101,Tu 10-12\n2,Law,101,We 10-12\n"
+BUTTON = "Book all that have a free room"
+COORDINATOR = "faculty:1", "program:1/*"
+
+
+@pytest.fixture
+def freed_rooms(import_list, book_event, book_weekly):
+    """Health lacks a room on October 27, and Law on every Wednesday. Their room is free again."""
+    cancellations = book_event("2026-10-27"), book_weekly("We 10-12")
+    import_list(COURSES)
+    for cancel in cancellations:
+        cancel()
+
+
+@pytest.fixture
+def open_preview(browse, term):
+    def open_page(*principals):
+        page = browse(f"/hoy?periodo={term}", *principals, language="en")
+        page.click(BUTTON)
+        return page
+
+    return open_page
+
+
+def pending(site, term):
+    rows = site.rows("today", "--term", term)
+    return {row["section"]: row["kind"] for row in rows if row["section"]}
+
+
+BOTH_PENDING = {"Health": "no_room_on_some_dates", "Law": "no_room"}
+
+
+def test_one_undo_reverses_meetings_and_sections(site, term, freed_rooms, open_preview, import_list):
+    for _ in range(2):
+        page = open_preview()
+        health, law = page.texts("#placed tbody tr")
+        assert f"{term}-2" in health and "October 27" in health
+        assert f"{term}-2" in law
+        assert pending(site, term) == BOTH_PENDING
+        page.submit()
+        assert page.text("#batch-outcome") == "2 courses or events got a room. Undo"
+        assert not page.links(BUTTON)
+        assert pending(site, term) == {}
+        page.click("Undo")
+        page.click("Undo the bookings")
+        assert pending(site, term) == BOTH_PENDING
+    open_preview().submit()
+    *_, law = LocalLog(lambda: site.cluster.config).current().bookings(term)
+    assert law.origin is not None
+    assert "2 unchanged" in import_list(COURSES, code=0)
+    site.run("audit", "check")
+
+
+def test_import_after_an_undo_leaves_the_rows_alone(site, term, freed_rooms, open_preview, import_list):
+    page = open_preview()
+    page.submit()
+    page.click("Undo")
+    page.submit()
+    import_list(COURSES)
+    assert pending(site, term) == BOTH_PENDING
+
+
+def test_no_button_while_no_room_is_free(browse, term, import_list, book_event):
+    book_event("2026-10-27")
+    import_list(f"{HEADER}1,Health,101,Tu 10-12\n")
+    page = browse(f"/hoy?periodo={term}", language="en")
+    assert page.count("#no_room_on_some_dates")
+    assert not page.links(BUTTON)
+
+
+@pytest.mark.parametrize("button", [BUTTON, "Find a room"])
+def test_meeting_returns_to_the_usual_room_although_a_smaller_one_fits(
+    site, browse, term, import_list, book_event, book_weekly, button
+):
+    cancellations = book_weekly("Tu 10-12", seats=10), book_event("2026-10-27")
+    import_list(f"{HEADER}1,Health,30,Tu 10-12\n")
+    for cancel in cancellations:
+        cancel()
+    page = browse(f"/hoy?periodo={term}", language="en")
+    assert f"{term}-2 is free now" in page.text("#no_room_on_some_dates")
+    page.click(button)
+    page.submit()
+    assert f"{term}-1" not in site.run("allocations", "--term", term, "--program", "Health")
+    assert pending(site, term) == {}
+
+
+def test_one_of_two_dates_is_given_back(site, term, import_list, book_event, open_preview):
+    site.cluster.set_time("2026-09-14 09:00")
+    cancel = book_event("2026-10-20")
+    book_event("2026-10-27", "Fair")
+    import_list(f"{HEADER}1,Health,101,Tu 10-12\n")
+    cancel()
+    page = open_preview()
+    assert "October 20" in page.text("#placed td div:first-child")
+    assert "October 27" in page.text("#placed .problem")
+    page.submit()
+    assert "October 20" not in page.text("#no_room_on_some_dates")
+    assert not page.links(BUTTON)
+
+
+def test_sections_that_want_one_room_are_planned_together(site, term, import_list, book_weekly, open_preview):
+    cancel = book_weekly("We 8-14")
+    import_list(f"{HEADER}1,Long,110,We 9-12\n1,Early,101,We 8-10\n1,Late,101,We 11-13\n")
+    cancel()
+    page = open_preview()
+    assert page.texts("#placed td a") == ["Early", "Late"]
+    assert page.texts("#left-out a") == ["Long"]
+    page.submit()
+    assert pending(site, term) == {"Long": "no_room"}
+
+
+def test_request_for_several_rooms_is_booked_too(site, term, book_weekly, open_preview):
+    cancel = book_weekly("We 10-12")
+    site.run("request", "Workshop", 2, 0, "--faculty", 1, "--term", term, "--when", "We 10-12", code=1)
+    cancel()
+    page = open_preview()
+    assert page.texts("#placed td b") == [f"{term}-1", f"{term}-2"]
+    page.submit()
+    assert pending(site, term) == {}
+
+
+def test_outdated_preview_books_nothing_and_shows_the_new_one(site, term, freed_rooms, book_weekly, open_preview):
+    page = open_preview()
+    book_weekly("We 11-13")
+    page.submit()
+    assert "Nothing was booked" in page.text("[role=alert]")
+    assert page.texts("#placed td a") == ["Health"]
+    assert pending(site, term) == BOTH_PENDING
+
+
+def test_refused_command_takes_back_the_earlier_ones(site, term, freed_rooms, book_weekly, open_preview, monkeypatch):
+    send = room_batch.send_room_batch
+
+    def send_after_a_rival(*arguments):
+        book_weekly("We 11-13")
+        return send(*arguments)
+
+    monkeypatch.setattr(room_batch, "send_room_batch", send_after_a_rival)
+    page = open_preview()
+    page.submit()
+    assert "Nothing was booked" in page.text("[role=alert]")
+    assert pending(site, term) == BOTH_PENDING
+
+
+def test_form_that_is_sent_twice_books_once(site, freed_rooms, open_preview):
+    page = open_preview()
+    url, fields = page.url, {field["name"]: field["value"] for field in page.find_all("main [type=hidden]")}
+    page.submit()
+    events = site.run("log", "tail")
+    assert page.post(url, fields).url == page.url
+    assert site.run("log", "tail") == events
+
+
+def test_coordinator_books_and_undoes_only_their_own_faculty(site, browse, term, freed_rooms, open_preview):
+    operators_plan = {field["name"]: field["value"] for field in open_preview().find_all("main [type=hidden]")}
+    page = open_preview(*COORDINATOR)
+    assert page.texts("#placed td a") == ["Health"]
+    assert "Nothing was booked" in page.post(page.url, operators_plan).text
+    page.submit()
+    assert pending(site, term) == {"Law": "no_room"}
+    assert not page.links(BUTTON)
+    page.click("Undo")
+    page.submit()
+    assert pending(site, term) == BOTH_PENDING
+    assert not browse(f"/hoy?periodo={term}", "auditor:local", language="en").links(BUTTON)
+
+
+def test_preview_names_the_rule_that_stops_a_coordinator(site, term, freed_rooms, open_preview):
+    site.run("term", "rules", term, "--open-to", "operators")
+    page = open_preview(*COORDINATOR)
+    assert page.count("[role=alert]")
+    assert not page.count("main button")
+
+
+def test_pages_look_right(browse, term, freed_rooms, check_look):
+    page = browse(f"/hoy?periodo={term}")
+    check_look(page, "batch-today")
+    page.click(page.find("#book-all"))
+    check_look(page, "batch-preview")
+    page.submit()
+    check_look(page, "batch-done")
+    page.click("Deshacer")
+    check_look(page, "batch-undo")
