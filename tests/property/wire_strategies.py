@@ -149,6 +149,7 @@ amendments = built(Amendment, ids, names, nothing | st.integers(0, 10_000), noth
     names,
     cancels=flags,
     restores=dated_spans,
+    unplaced=dated_spans,
     needs=nothing | labels,
     name=nothing | texts,
     series=nothing | named_texts,

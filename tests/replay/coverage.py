@@ -23,6 +23,7 @@ from tests.replay.dict_orders import name_of_attribute
 
 AMENDMENT_FIELDS = set(Amendment._fields) - {"faculty_id", "transaction_id"}
 _AMENDED_FIELDS = "cancelled", "earlier_seats", "series"
+_AMENDMENT_ACTIONS = "cancels", "restores", "unplaced"
 _COMMAND_TYPES = *get_args(Command), *get_args(DirectoryChange)
 _PLANNED_EXAM = "an exam in its planned rooms"
 _SPREAD_EXAM = "a spread exam in several rooms"
@@ -80,7 +81,7 @@ class Coverage:
             self.samples["command"].append(command)
             self.occurrences[f"command {type(getattr(command, 'change', command)).__name__}"] += 1
             for amendment in getattr(command, "amendments", ()):
-                fields = [*amendment.values, *(name for name in ("cancels", "restores") if getattr(amendment, name))]
+                fields = [*amendment.values, *(name for name in _AMENDMENT_ACTIONS if getattr(amendment, name))]
                 self.occurrences.update(f"amendment of {field}" for field in fields)
 
     def add_log(self, campus):

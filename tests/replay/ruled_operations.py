@@ -31,7 +31,7 @@ WEIGHTS = {
     "restore_class": 2, "close_ruled_room": 2, "release_class": 4, "reinstate_class": 5, "dismiss_class": 2,
     "relist_ruled_term": 1, "propose_class": 3, "raise_ruled_alert": 0.5, "book_whole_days": 3,
     "ask_without_approval": 4, "assign_instructors": 4, "overbook_undated_term": 10, "reopen_ruled_rooms": 2,
-    "book_around_dates": 4,
+    "book_around_dates": 4, "reschedule_around_dates": 3,
 }  # fmt: skip
 FIRST_MONDAY = date(2031, 3, 3)
 WEEKS = 6
@@ -113,13 +113,23 @@ class RuledOperations(RandomCommands):
         term = self._dated_term()
         request, rooms = self._class_request(term), [room.id for room in self._rooms(term)]
         fit = request.fit._replace(seats=self._choice([0, 10]), needs=(), hours=self._hours(), weeks=0, dates=())
+        meetings = self._some(self._meetings(term, fit))
+        elsewhere = tuple(Substitute(meeting, self._choice(["", *rooms])) for meeting in meetings)
+        return request._replace(**_one_room(self._choice(self._rooms(term))), fit=fit, elsewhere=elsewhere)
+
+    def reschedule_around_dates(self):
+        booking, hours = self._pick(each for each in self._bookings("confirmed") if each.hours), self._hours()
+        unplaced = self._some(self._meetings(booking.term.name, Requirements(hours=hours)))
+        return self._correction(booking, amendments=(Amendment(*booking.key, hours=hours, unplaced=tuple(unplaced)),))
+
+    def _meetings(self, term, fit):
+        if (calendar := self._campus.calendar(term)) is None:
+            raise NotApplicable
         try:
-            times = resolve_dates(fit, self._campus.calendar(term)).times
+            times = resolve_dates(fit, calendar).times
         except InvalidDates:
             raise NotApplicable from None
-        meetings = listed_dates(self._campus.calendar(term), spans_of(times), is_weekly(times))
-        elsewhere = tuple(Substitute(meeting, self._choice(["", *rooms])) for meeting in self._some(meetings))
-        return request._replace(**_one_room(self._choice(self._rooms(term))), fit=fit, elsewhere=elsewhere)
+        return listed_dates(calendar, spans_of(times), is_weekly(times))
 
     def _class_request(self, term):
         faculty_id = self._choice(FACULTIES)

@@ -4,6 +4,7 @@ import pytest
 
 from ops.log.local_log import LocalLog
 from ops.web.actions import room_batch
+from projections.rooms.queries.import_changes import last_import
 from tests.web.denied_sections import SETTINGS as SETTINGS
 from tests.web.denied_sections import book_event as book_event
 from tests.web.denied_sections import book_weekly as book_weekly
@@ -71,6 +72,16 @@ def test_import_after_an_undo_leaves_the_rows_alone(site, term, freed_rooms, ope
     page.submit()
     import_list(COURSES)
     assert pending(site, term) == BOTH_PENDING
+
+
+def test_undo_import_without_an_id_skips_the_batch(site, term, import_list, book_event, open_preview):
+    cancel = book_event("2026-10-27")
+    import_list(f"{HEADER}1,Health,101,Tu 10-12\n")
+    list_id = last_import(LocalLog(lambda: site.cluster.config).current())
+    cancel()
+    open_preview().submit()
+    assert pending(site, term) == {}
+    assert last_import(LocalLog(lambda: site.cluster.config).current()) == list_id
 
 
 def test_no_button_while_no_room_is_free(browse, term, import_list, book_event):

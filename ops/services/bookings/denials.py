@@ -23,7 +23,6 @@ from projections.rooms.history.store import CONFIRMED, DENIED, RequestHistory
 from projections.rooms.queries.explanations import build_explanation
 from projections.rooms.queries.pending_decisions import denial_replaced_by
 from projections.rooms.queries.shortfalls import Remedy, RemedyKind, shortfall_of, smaller_rooms_for
-from projections.rooms.queries.taken_dates import booked_seq
 from projections.rooms.queries.upcoming import first_remaining_day, remaining_requirements, without_ended_meetings
 
 BOOKABLE_KINDS: Final = (
@@ -123,7 +122,7 @@ def build_remedy_request(history: RequestHistory, denied: Booking, remedy: Remed
 def may_undo_placement(history: RequestHistory, booking: Booking) -> bool:
     """Return whether a booking was made by hand for a denied section, and has not changed since."""
     last_step = booking.timeline()[-1]
-    is_unchanged = booking.state == CONFIRMED and last_step.seq == booked_seq(booking)
+    is_unchanged = booking.state == CONFIRMED and last_step.seq == booking.confirmed_seq
     if not is_unchanged or last_step.import_id:
         return False
     # A section whose denial was dismissed, as by the undo of its import, would not return to Today.

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from functools import partial
-from typing import Final, NamedTuple
+from typing import NamedTuple
 from uuid import NAMESPACE_OID, UUID, uuid5
 
 from es.replication.fold import Fold
@@ -29,6 +29,7 @@ from ops.services.imports.permissions import may_change_faculty, operator_of
 from ops.services.plans import Actor
 from ops.text.reasons import FREE_ROOM_BOOKED
 from projections.rooms.commands import ACCEPTED, Command, CorrectPlacements, PlacementChange, Result
+from projections.rooms.domain.attribution import ROOM_BATCH_PREFIX
 from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement
 from projections.rooms.domain.origin import short_digest
 from projections.rooms.domain.periods import ALWAYS, Times, union
@@ -42,8 +43,6 @@ from projections.rooms.queries.availability import Availability
 from projections.rooms.queries.pending_decisions import PendingSection, pending_decisions
 from projections.rooms.queries.shortfalls import Remedy, RemedyKind
 from projections.rooms.queries.unplaced_meetings import UnplacedMeetings
-
-_ID_PREFIX: Final = "rooms-"
 
 
 class BatchRow(NamedTuple):
@@ -101,12 +100,7 @@ class _Candidates(NamedTuple):
 
 
 def batch_id_of(form_id: UUID) -> str:
-    """Return the import id that a batch's events share, so that the undo of an import reverses them together."""
-    return f"{_ID_PREFIX}{form_id}"
-
-
-def is_room_batch(import_id: str) -> bool:
-    return import_id.startswith(_ID_PREFIX)
+    return f"{ROOM_BATCH_PREFIX}{form_id}"
 
 
 def belongs_in_batch(actor: Actor, section: PendingSection) -> bool:

@@ -24,14 +24,15 @@ from projections.rooms.commands import (
     TermChangeResult,
 )
 from projections.rooms.correction_results import CorrectedAllocation, allocations_after, closures_after
-from projections.rooms.decisions.blocking_requests import PendingRequests, suitable_rooms
+from projections.rooms.decisions.blocking_requests import PendingRequests
 from projections.rooms.decisions.exam_seating import ExamSeating
 from projections.rooms.decisions.field_validation import term_reason, truncate_reason
 from projections.rooms.decisions.missing_rooms import missing_rooms
+from projections.rooms.decisions.no_room_refusal import NoRoom, no_room_reason
 from projections.rooms.decisions.past_meetings import changed_past_day
 from projections.rooms.decisions.quotas import find_exceeded_correction_quota
 from projections.rooms.decisions.read_position import refusal_if_overtaken
-from projections.rooms.decisions.replacement_rooms import ReplacementSearch, replacement_requirements
+from projections.rooms.decisions.replacement_rooms import ReplacementSearch
 from projections.rooms.decisions.requested_changes import (
     PLACEMENT_CHANGES_MAX,
     AffectedAllocation,
@@ -46,12 +47,12 @@ from projections.rooms.decisions.reserve import DecisionSettings, bad_name_resul
 from projections.rooms.decisions.results import expiry_event, rejection_event
 from projections.rooms.decisions.room_users import RoomUser, requests_in_closed_rooms, users_in_other_terms
 from projections.rooms.decisions.scratch_occupancy import FreeRooms as FreeRooms
-from projections.rooms.decisions.scratch_occupancy import describe_occupant, program_or_title, section_name
+from projections.rooms.decisions.scratch_occupancy import describe_occupant, section_name
 from projections.rooms.domain.catalog import Catalog, positions_in
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.enrollments import meetings_by_enrollment
 from projections.rooms.domain.limits import CHANGES_MAX
-from projections.rooms.domain.meeting_times import Hours, hour_texts, week_texts
+from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import ALWAYS, NEVER, Period, Times
 from projections.rooms.domain.placements import Move, meeting_periods, move_during, unchanged_meetings
 from projections.rooms.domain.requirements import DatedSpan
@@ -121,7 +122,7 @@ def meetings_left_without_room(
     try:
         _CorrectionAttempt(state, term, command).build_event()
     except CorrectionRefused as error:
-        steps = error.steps if isinstance(error, _NoRoom) else ()
+        steps = error.steps if isinstance(error, NoRoom) else ()
     times_by_section = defaultdict[AffectedAllocation, Times](Times)
     for step in steps:
         times_by_section[step.section] |= step.unplaced_meetings
@@ -130,14 +131,6 @@ def meetings_left_without_room(
         meetings = tuple(map(dated_span_of, DatedTimes(times, section.fit.times, term.calendar).occurrences()))
         unplaced[section.key] = None if section.bad_unplaced_reason(meetings) else meetings
     return unplaced
-
-
-class _NoRoom(CorrectionRefused):
-    """Raised if these `steps` find no room for some meetings."""
-
-    def __init__(self, reason: str, steps: Sequence[Step]) -> None:
-        super().__init__(commands.NOT_FREE, reason)
-        self.steps = steps
 
 
 def _end_request(state: WriteModel, hold: Hold, reason: str, now_us: int) -> Event:
@@ -209,7 +202,8 @@ class _CorrectionAttempt:
         vacated_rooms = free_rooms.copy()
         failed_steps, free_rooms = self._seek_all_rooms(event, closures, free_rooms, vacated_rooms)
         if failed_steps := [step for step in failed_steps if not self._may_stay_unplaced(step)]:
-            raise _NoRoom(self._no_room_refusal(failed_steps, free_rooms), failed_steps)
+            pending = PendingRequests(self._state, self._term, ignored=self.displaced_requests)
+            raise NoRoom(no_room_reason(self._state, self._catalog, failed_steps, free_rooms, pending), failed_steps)
         event = event._replace(
             changes=tuple(self._moves_in_stored_form()),
             amendments=tuple(requested_changes.amendments),
@@ -538,40 +532,3 @@ class _CorrectionAttempt:
                 values["room"] = room
                 raise CorrectionRefused(commands.NOT_FREE, DetailedReason.of(text, ReasonCode.ROOM_TAKEN, values))
         raise CorrectionRefused(commands.NOT_FREE, f"room {room} is not free: it is closed, or assigned twice")
-
-    def _no_room_refusal(self, failed_steps: Sequence[Step], free_rooms: FreeRooms) -> DetailedReason:
-        """Describe the first section without a room. If there are several, the value `sections` names them all."""
-        step = failed_steps[0]
-        requirements = replacement_requirements(self._catalog, step)
-        old_room = step.preferred if step.move.room is None else step.move.room
-        program = program_or_title(self._state, step.section.key)
-        room = "" if old_room is None else self._catalog.ids[old_room]
-        needs = f" with {requirements}" if str(requirements) else ""
-        instead_text = f" instead of {room}" if room else ""
-        text = f"no other room{needs} is free{requirements.times_suffix} for {program}{instead_text}"
-        values: dict[str, Any] = {
-            "program": program,
-            "room": room,
-            "hours": hour_texts(requirements.hours),
-            "weeks": week_texts(requirements.weeks),
-        }
-        if step.is_for_seats:
-            values["people"] = people = step.section.headcount
-            text = f"too few seats are free{requirements.times_suffix} for the {people} people of {program}"
-            requirements = step.section.fit
-            text += f", in rooms with {requirements}" if str(requirements) else ""
-        rooms = suitable_rooms(self._catalog, step.section.key[0], requirements, is_lab=step.move.as_lab)
-        requests = PendingRequests(self._state, self._term, ignored=self.displaced_requests)
-        unplaced_times = step.move.times if step.is_for_seats else NEVER
-        for move in step.result:  # the search has already taken rooms for the other meetings
-            if move.to is None:
-                unplaced_times |= move.times
-        if held := requests.find_held_room(rooms, free_rooms, unplaced_times, step.section.fit.times):
-            text += f"; room {held.room} is held for pending request {held.request}, {held.name}"
-            values |= held.to_reason_values()
-        failed_keys = dict.fromkeys(failed_step.section.key for failed_step in failed_steps)
-        names = [truncate_reason(section_name(self._state, key)) for key in failed_keys]
-        if len(names) > 1:
-            text += f"; {len(names)} sections have none: {', '.join(names)}"
-            values["sections"] = names
-        return DetailedReason.of(truncate_reason(text), ReasonCode.NO_OTHER_ROOM, values)

@@ -49,3 +49,11 @@ class Attribution(NamedTuple):
 
 
 _STORED_FIELDS: Final = Attribution._fields.index("role")
+
+
+ROOM_BATCH_PREFIX: Final = "rooms-"
+"""Begins the import id that the events of *Book all that have a free room* share, so that one undo covers them."""
+
+
+def is_room_batch(import_id: str) -> bool:
+    return import_id.startswith(ROOM_BATCH_PREFIX)

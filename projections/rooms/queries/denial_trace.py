@@ -15,7 +15,6 @@ from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, DENIED, RequestHistory
-from projections.rooms.queries.taken_dates import booked_seq
 
 _IMPORTED_ID: Final = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-5[0-9a-f-]{21}")
 """Imports derive their transaction ids as UUIDs of version 5."""
@@ -53,7 +52,7 @@ class DenialTrace:
         return cls(requests[row] for row in sorted(requests) if denials)
 
     def _add(self, booking: Booking) -> None:
-        original = booking.at(booked_seq(booking))
+        original = booking.at(booking.confirmed_seq)
         is_undone = booking.is_undone
         denials = self._unreplaced
         requirements, origin = original.requirements, original.origin

@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from projections.rooms.commands import Amendment, Change, PlacementChange
 from projections.rooms.directory.format_levels import MOMENTS_LEVEL
+from projections.rooms.domain.attribution import is_room_batch
 from projections.rooms.domain.effects import BookingState, effect_between
 from projections.rooms.domain.ended_meetings import (
     altered_past_meetings,
@@ -113,7 +114,8 @@ def import_of_event(history: RequestHistory, seq: int) -> str | None:
 def last_import(history: RequestHistory) -> str | None:
     """Return the id of the latest import that requested or changed anything, or None."""
     for seq, attribution in reversed(list(history.attributed_events())):
-        if attribution.import_id and ((note := history.event_summary(seq)) is None or note.type == "Corrected"):
+        is_list = attribution.import_id and not is_room_batch(attribution.import_id)
+        if is_list and ((note := history.event_summary(seq)) is None or note.type == "Corrected"):
             return attribution.import_id
     return None
 

@@ -1,4 +1,4 @@
-"""Internal: find the nearly free rooms of a series, and recognize a booking that was made around taken dates."""
+"""Internal: find the nearly free rooms of a series."""
 
 from __future__ import annotations
 
@@ -9,9 +9,8 @@ from projections.rooms.domain.catalog import Catalog, positions_in
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import ANY
-from projections.rooms.domain.taken_dates import AROUND_TAKEN_DATES, meetings_by_weekly_time, nearly_free_rooms
+from projections.rooms.domain.taken_dates import meetings_by_weekly_time, nearly_free_rooms
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
-from projections.rooms.history.booking import Booking
 from projections.rooms.policies.best_fit import available_rooms
 
 
@@ -35,10 +34,3 @@ def taken_meetings_by_room(
             taken = (meeting for meeting, times in meetings.items() if not free_rooms_for(times) >> position & 1)
             taken_meetings[position] = sorted(taken)
     return taken_meetings
-
-
-def booked_seq(booking: Booking) -> int:
-    """Return the last event of the decision that confirmed a booking, or 0. Only then has it all its meetings."""
-    next_seq = booking.confirmed_seq + 1
-    is_around_dates = next_seq in booking.revision_seqs[:1] and booking.step_at(next_seq).reason == AROUND_TAKEN_DATES
-    return next_seq if is_around_dates else booking.confirmed_seq

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
-from datetime import date
-from itertools import product
 from typing import NamedTuple
 
 from projections.rooms.commands import (
@@ -18,9 +16,8 @@ from projections.rooms.commands import (
 )
 from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 from projections.rooms.domain.date_scope import date_scope
-from projections.rooms.domain.effects import BookingState, effect_between
 from projections.rooms.domain.origin import Origin
-from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
+from projections.rooms.domain.periods import ALWAYS, NEVER
 from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.planning.matching.list_comparison import Conflict, ListComparison
 from projections.rooms.planning.matching.row_changes import FACULTY, ROOM, ROOMS, TIMES, FieldChange
@@ -35,6 +32,7 @@ from projections.rooms.planning.trial.kept_rooms import (
 )
 from projections.rooms.planning.trial.nearly_free_changes import amend_around_dates, move_where_free
 from projections.rooms.planning.trial.replacements import OTHER_PART_REFUSED, ReplacementTrial, exact_correction
+from projections.rooms.planning.trial.row_effects import rows_with_effects
 from projections.rooms.planning.trial.seating import ClassSeating, meetings_to_seat
 from projections.rooms.planning.trial.taken_dates import usual_room_of
 
@@ -125,7 +123,8 @@ class BookingChanges:
         for index, key in self._settled_denials.items():
             if self._rows[index].is_amended:
                 self._steps.append(NO_CORRECTION._replace(dismisses=(key,)))
-        self._add_effects()
+        if self._steps:
+            self._rows |= rows_with_effects(self._dry_run, self._rows, self._before, self._first_day)
         awaited_rooms = {move.request.key: move.room for move in self._moves.values() if not move.amendment.origin}
         return AppliedChanges(self._rows, self._steps, awaited_rooms)
 
@@ -402,36 +401,6 @@ class BookingChanges:
                         is_amended=False, is_known=True, seq=comparison.booking.outcome.seq
                     )
 
-    def _add_effects(self) -> None:
-        """Set what happens to each changed row's meetings, except those that only pass between its section's parts."""
-        rows, first_day = self._rows, self._first_day
-        applied = {index: row for index, row in rows.items() if row.former and not row.is_refused}
-        indexes = [index for index, row in applied.items() if row.is_amended or row.replaced_allocations]
-        after = {index: self._dry_run.booking(*rows[index].wish.key) for index in indexes} if self._steps else {}
-        parts = defaultdict[tuple[str, str], list[BookingState]](list)
-        for index, new in after.items():
-            for allocation, name in product(rows[index].former, rows[index].wish.names):
-                parts[allocation.transaction_id, name].append(new)
-        for index, new in after.items():
-            row, effects = rows[index], []
-            old_states = [self._before[allocation.transaction_id] for allocation in row.former]
-            for old in old_states:
-                if (old.requirements.times, old.placements) == (new.requirements.times, new.placements):
-                    continue
-                if not row.replaced_allocations:
-                    effects.append(effect_between(old, new))
-                    continue
-                successors = (part for name in row.wish.names for part in parts[old.transaction_id, name])
-                passed_on = union(part.meetings for part in successors) - new.meetings
-                taken_over = union(each.meetings for each in old_states) - old.meetings
-                effects.append(
-                    effect_between(
-                        _without_past_meetings(old, first_day, passed_on),
-                        _without_past_meetings(new, first_day, taken_over),
-                    )
-                )
-            rows[index] = row._replace(effects=tuple(effects))
-
 
 def with_steps(preview: ListPreview, changes: AppliedChanges) -> ListPreview:
     """Return the preview with the steps, also sorted by kind for senders that do not follow `steps`."""
@@ -452,13 +421,6 @@ def with_steps(preview: ListPreview, changes: AppliedChanges) -> ListPreview:
     return preview._replace(
         steps=steps, amendments=amendments, replacements=replacements, room_changes=tuple(room_changes)
     )
-
-
-def _without_past_meetings(booking: BookingState, first_day: date | None, others: Times) -> BookingState:
-    """Leave out the past meetings, which a replaced booking keeps, and `others`."""
-    if first_day is None or booking.calendar is None:
-        return booking._replace(released=others)
-    return booking._replace(released=others | (ALWAYS - booking.calendar.days(first_day)))
 
 
 def _mark_refused(row: PreviewRow, refusal: Result) -> PreviewRow:

@@ -123,7 +123,7 @@ class RequestTrial:
         rows, dry_run = self._rows, self._dry_run
         booked = (index for index, row in rows.items() if row.elsewhere and row.result.status == ACCEPTED)
         indexes = [index for index in booked if index not in changed]
-        seek_substitutes(dry_run, self._term, (rows[index].wish.key for index in indexes))
+        seek_substitutes(dry_run, self._term, (rows[index].wish.key for index in indexes), includes_past=True)
         for index in indexes:
             row = rows[index]
             elsewhere = substitutes_in(dry_run.booking(*row.wish.key), (meeting for meeting, _ in row.elsewhere))
@@ -131,12 +131,15 @@ class RequestTrial:
         if not preview.moves:
             return preview
         # The moves may be what frees a substitute.
-        late = {index for index in preview.first if any(room for _, room in rows[index].elsewhere)}
-        late -= {index for index in late if rows[index].wish.key in dry_run.moved}  # its taken dates are all past
-        return preview._replace(
-            first=[index for index in preview.first if index not in late],
-            planned=[*(index for index in preview.first if index in late), *preview.planned],
-        )
+        first, late = [], []
+        for index in preview.first:
+            has_substitute = any(room for _, room in rows[index].elsewhere)
+            # A section that is moved must be booked before the moves. Its taken dates are all past.
+            if has_substitute and rows[index].wish.key not in dry_run.moved:
+                late.append(index)
+            else:
+                first.append(index)
+        return preview._replace(first=first, planned=[*late, *preview.planned])
 
     def _keep_named_rooms(self, indexes: Iterable[int], over_capacity: Set[int]) -> list[int]:
         """Give each new section the room that its row names if it fits and is free, and return those sections."""

@@ -10,9 +10,11 @@ from typing import Final
 from projections.rooms.commands import PlacementChange
 from projections.rooms.decisions.blocking_requests import suitable_rooms
 from projections.rooms.domain.catalog import positions_in
+from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.meeting_times import hours_from_spans
 from projections.rooms.domain.periods import Times
+from projections.rooms.domain.placements import unplaced_times
 from projections.rooms.domain.requirements import ANY, DatedSpan
 from projections.rooms.domain.series import dated_span_of
 from projections.rooms.domain.taken_dates import (
@@ -91,23 +93,28 @@ def usual_room_of(booking: BookingState, times: Times) -> str:
     return max(rooms, key=lambda room: rooms[room].slot_count).id if rooms else ""
 
 
-def seek_substitutes(dry_run: DryRun, term: str, keys: Iterable[tuple[int, str]]) -> None:
-    """Let the primary's search give rooms to the meetings of these new bookings that have none, even to past ones."""
-    waiting = [dry_run.booking(*key) for key in keys]
+def seek_substitutes(
+    dry_run: DryRun, term: str, keys: Iterable[tuple[int, str]], *, includes_past: bool = False
+) -> None:
+    """Let the primary's search give rooms to the meetings of these bookings that have none."""
+    calendar = dry_run.term(term).calendar
+    first = str(calendar.first) if calendar and includes_past else ""
+    scope = date_scope(calendar, dry_run.since, first).times
+    waiting = []
+    for booking in (dry_run.booking(*key) for key in keys):
+        if unplaced_times(booking.placements, booking.requirements.times).overlaps(booking.meetings & scope):
+            waiting.append(booking)
     waiting.sort(key=lambda booking: -booking.requirements.seats)  # large classes have the least choice
-    for start in range(0, len(waiting), _BOOKINGS_PER_SEARCH):
-        _seek_together(dry_run, term, waiting[start : start + _BOOKINGS_PER_SEARCH])
+    changes = [PlacementChange(booking.faculty_id, booking.transaction_id, "", None) for booking in waiting]
+    for start in range(0, len(changes), _BOOKINGS_PER_SEARCH):
+        _seek_together(dry_run, term, changes[start : start + _BOOKINGS_PER_SEARCH], first)
 
 
-def _seek_together(dry_run: DryRun, term: str, bookings: Sequence[BookingState]) -> None:
-    changes = tuple(PlacementChange(booking.faculty_id, booking.transaction_id, "", None) for booking in bookings)
-    calendar = bookings[0].calendar
-    assert calendar is not None
-    correction = NO_CORRECTION._replace(changes=changes, allow_unplaced=True, first=str(calendar.first))
-    refusal = dry_run.apply(term, correction)
-    if refusal is not None and (middle := len(bookings) // 2):
-        _seek_together(dry_run, term, bookings[:middle])
-        _seek_together(dry_run, term, bookings[middle:])
+def _seek_together(dry_run: DryRun, term: str, changes: Sequence[PlacementChange], first: str) -> None:
+    refusal = dry_run.apply(term, NO_CORRECTION._replace(changes=tuple(changes), allow_unplaced=True, first=first))
+    if refusal is not None and (middle := len(changes) // 2):
+        _seek_together(dry_run, term, changes[:middle], first)
+        _seek_together(dry_run, term, changes[middle:], first)
 
 
 def substitutes_in(booking: BookingState, meetings: Iterable[DatedSpan]) -> tuple[Substitute, ...]:

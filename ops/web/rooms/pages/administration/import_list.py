@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from ops.services.bookings.room_batch import is_room_batch
 from ops.text.actors import person_in_words
 from ops.text.translations import Translations
 from ops.web.actions.import_archive import StoredFile
 from ops.web.actions.permissions import principal_for_faculty
 from ops.web.authentication import SignedInUser
+from projections.rooms.domain.attribution import is_room_batch
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.import_summaries import ImportSummary, list_imports, summarize_import
 

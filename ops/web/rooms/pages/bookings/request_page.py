@@ -52,7 +52,6 @@ from projections.rooms.queries.effects import effects_of_event
 from projections.rooms.queries.explanations import build_explanation
 from projections.rooms.queries.request_schedules import Schedule, past_placements_of, room_ids_of, schedule_of
 from projections.rooms.queries.shortfalls import remedies_for_lost_room, shortfall_of
-from projections.rooms.queries.taken_dates import booked_seq
 from projections.rooms.queries.visibility import Reader
 
 LINKED_ROOMS_MAX: Final = 2
@@ -100,7 +99,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         is_changeable = may_amend_request(person, booking)
         last = entries[0].seq
         may_answer = booking.is_pending_request and principal_for_faculty(person, booking.faculty_id) is not None
-        is_as_booked = last == booked_seq(booking)
+        is_as_booked = last == booking.confirmed_seq
         is_undoable = (is_changeable or booking.is_restorable) and not is_as_booked
         may_undo = is_undoable and principal_for_undo(person, history, last)
         return render_template(

@@ -14,7 +14,6 @@ from starlette.responses import RedirectResponse, Response
 
 from nodes.config.cluster import ClusterConfig
 from ops.errors import OperationError
-from ops.services.bookings.room_batch import is_room_batch
 from ops.services.errors import Forbidden
 from ops.services.imports.errors import ImportNotFound, ImportRefused
 from ops.services.imports.undo_sending import UndoPreview, may_undo_import
@@ -29,6 +28,7 @@ from ops.web.server import get_site_context, render_template, translations_for
 from ops.web.sessions import signed_in_user
 from ops.web.views.default_scope import WHOLE_TERM_FIELD
 from ops.web.views.links import url_with_query
+from projections.rooms.domain.attribution import is_room_batch
 from projections.rooms.queries.import_changes import ImportChanges
 
 
