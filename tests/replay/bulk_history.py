@@ -17,6 +17,7 @@ from projections.rooms.domain.attribution import PROXY, Attribution
 from projections.rooms.domain.catalog import OwningFaculty, Room
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import EVENTS_PROGRAM, Requirements
+from projections.rooms.domain.taken_dates import Substitute
 from projections.rooms.domain.term_rules import EVERYONE, REQUESTER_ROLE
 from projections.rooms.queries.undo import inverse_of
 from tests.property.bookings.campus import OPERATOR, Campus, to_hours, to_weeks
@@ -56,8 +57,8 @@ class BulkHistory:
 
     def steps(self):
         """Send each command, and yield after it."""
-        parts = self._directory, self._term, self._bookings, self._corrections, self._exam, self._pending_requests
-        for part in parts:
+        bookings = self._bookings, self._corrections, self._exam, self._taken_dates, self._pending_requests
+        for part in (self._directory, self._term, *bookings):
             for command in part():
                 self.log.append(str(command))
                 answer, seq = self.campus.send(command)
@@ -185,6 +186,17 @@ class BulkHistory:
         yield amend({"first": day(9), "last": day(9, 6)}, restores=tuple((day(9, each), 480, 600) for each in MEMBERS))
         yield inverse_of(self.campus.history, self.campus.history.seq, "undo again", OPERATOR, "test")
         yield amend({}, accounts=ACCOUNTS, assignments=ASSIGNMENTS)
+
+    def _taken_dates(self):
+        """Book a class around a taken date of each weekly time, then give it times at which no room is free."""
+        hours, later_hours = (to_hours([(weekday, start, start + 60) for weekday in MEMBERS]) for start in (960, 1_020))
+        taken, later_taken = (tuple((day(5, each), start, start + 60) for each in MEMBERS) for start in (960, 1_020))
+        yield self._request("talks", Requirements(dates=taken), planned="G0")
+        elsewhere = tuple(Substitute(meeting, f"G{max(number, 1)}") for number, meeting in enumerate(taken))
+        yield self._request("around", Requirements(hours=hours), planned="G0", elsewhere=elsewhere)
+        every_room = self._request("fair", Requirements(dates=later_taken), partial=True)
+        yield every_room._replace(classrooms=100)
+        yield self._correction(amendments=(Amendment(1, "around", hours=later_hours, unplaced=later_taken),))
 
     def _exam(self):
         """Book an exam in planned rooms, and make the primary replace them after a closure and after releases."""

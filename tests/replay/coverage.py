@@ -12,6 +12,7 @@ from projections.rooms.directory.events import DirectoryChange
 from projections.rooms.directory.grants import Grant
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.requirements import ANY
+from projections.rooms.domain.taken_dates import Substitute
 from projections.rooms.domain.transaction_ids import ACT_KEY_PREFIX
 from projections.rooms.event_encoding import VERSIONS, Stamp, attribution_of, fields_version, stamp_of
 from projections.rooms.policies.base import FEWEST_ROOMS, PLANNED
@@ -147,6 +148,8 @@ def largest_collections(coverage):
                 if "tuple[" in str(annotation):
                     sizes[f"{name}: {record_type.__name__}.{field}"] = 0
         for instance in _instances_in(coverage.samples[name], set()):
+            if isinstance(instance, Substitute):  # its tuple is one meeting, not a collection
+                continue
             values = instance._asdict()
             if isinstance(instance, events.Amended):
                 values = (

@@ -210,7 +210,7 @@ class ExpectedRecords:
         if entry.type in ("Reserved", "Denied"):
             requirements = recorded_requirements_of(record)
             self._accounts[booking.row] = requirements._asdict() if requirements else {}
-            assert booking.parameters.fit == requirements
+            assert booking.as_logged().parameters.fit == requirements
             assert booking.is_unsatisfiable == (getattr(record, "code", "") == "NO_SUCH_ROOM")
         if entry.type == "Reserved":
             assert booking.owner == stamp.owner

@@ -150,7 +150,8 @@ def _position_probes(history, term, random):
     dated_seqs = [seq for seq, note in _notes_of(history, term).items() if note.type == "TermDated"]
     bookings = [booking for booking in history.bookings_in_rooms(term) if booking.state == "confirmed"]
     for booking in random.sample(bookings, min(2, len(bookings))):
-        changed_seqs = [step.seq for step in booking.timeline() if step.kind in ("Corrected", "Reinstated")]
+        steps = booking.as_logged().timeline()
+        changed_seqs = [step.seq for step in steps if step.kind in ("Corrected", "Reinstated")]
         last_seq = max([activated_seq, *dated_seqs, *changed_seqs])
         release = Release(booking.transaction_id, booking.faculty_id, OPERATOR, "probe", read_seq=last_seq)
         yield Probe(release, {"code": commands.RELEASED})

@@ -161,6 +161,16 @@ def test_a17_occupants_of_each_room_are_the_requests_that_have_it(recording):
         assert {holder for term in history.terms.values() for holder in history.room_occupants(term, seq)} == expected
 
 
+def states_as_told(recording):
+    """Return the allocations after each event. A booking around taken dates is complete from its confirmation on."""
+    states = list(recording.allocations)
+    for batch in recording.batches:
+        for seq, (entry, following) in enumerate(pairwise(batch.entries), batch.first_seq):
+            if (entry.type, following.type) == ("Confirmed", "Corrected"):
+                states[seq] = states[seq + 1]
+    return states
+
+
 def difference(before, after):
     """Return the old and new rooms of each allocation that differs."""
     pairs = {key: (before.get(key, Allocation()), after.get(key, Allocation())) for key in before | after}
@@ -169,7 +179,7 @@ def difference(before, after):
 
 @pytest.mark.seeds(*SEEDS)
 def test_a17_changes_since_any_event_equal_the_difference_of_the_states(recording):
-    history, states = recording.history, recording.allocations
+    history, states = recording.history, states_as_told(recording)
     for seq in range(0, history.seq, 5):
         changes = CURRENT.select_changes(history, seq)
         rooms = {key_of(change.allocation): (set(change.before), set(change.after)) for change in changes}
@@ -184,10 +194,10 @@ def test_a17_changes_since_any_event_equal_the_difference_of_the_states(recordin
 
 @pytest.mark.seeds(*SEEDS)
 def test_a17_room_history_equals_the_periods_in_the_states(recording):
-    history = recording.history
+    history, states = recording.history, states_as_told(recording)
     for name, term in history.terms.items():
         periods_by_position = {}
-        for key, position, first_seq, end_seq in allocation_periods(recording.allocations, name):
+        for key, position, first_seq, end_seq in allocation_periods(states, name):
             period = key, first_seq, history.ts_us(first_seq), end_seq and history.ts_us(end_seq)
             periods_by_position.setdefault(position, set()).add(period)
         for position, room in enumerate(term.catalog.rooms):

@@ -29,9 +29,9 @@ from tests.replay.probes import probes_for
 from tests.replay.readers import assert_same_answers
 from tests.unit.ops.command import aulario
 
-SEEDS = (0, 1, 2, 3)
+SEEDS = (0, 1, 2, 3, 4)
 OPERATIONS = 60
-LONG_SEEDS = (22, 28, 29)
+LONG_SEEDS = (22, 28, 29, 38)
 LONG_OPERATIONS = 250
 OPERATIONS_BETWEEN_SAMPLES = 10
 OPERATIONS_BETWEEN_QUERIES = 30

@@ -71,6 +71,6 @@ def meetings_by_enrollment(requirements: Requirements, times: Times, calendar: T
     meetings = requested_times(calendar, requirements.times)
     parts = {seats: part for seats, part in all_parts.items() if part.overlaps(meetings)}
     lowest = min(parts, default=requirements.seats)
-    for seats in all_parts.keys() - parts.keys():
+    for seats in sorted(all_parts.keys() - parts.keys()):
         parts[lowest] = parts.get(lowest, NEVER) | all_parts[seats]
     return parts

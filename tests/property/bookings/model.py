@@ -177,6 +177,46 @@ class Section:
         """Return the days of a booking for single dates, or none for a series."""
         return set() if self.skips_breaks or self.is_all_week else {meeting.day for meeting in self.meetings(term)}
 
+    def with_enrollments_from(self, old, term):
+        """Return a copy in which a meeting on a new day has the enrollment of the one that it continues in `old`."""
+        if self.seats != old.seats or len(set(old.seats.values())) == 1:
+            return self
+        old_days, carried = {meeting.day for meeting in old.meetings(term)}, {}
+        for sources in (self._regular_sources(old, term), self._sources(old, term)):
+            days = {meeting.day for meeting in sources if term.first <= meeting.day <= term.last} - old_days
+            carried |= {day: max(old.seats[sources[one].day] for one in on_days(sources, {day})) for day in days}
+        seats = self.seats | carried
+        # An enrollment that all single dates share becomes that of the whole booking.
+        if seats != self.seats and len(shared := {seats[day] for day in self.single_dates(term)}) == 1:
+            seats = dict.fromkeys(DAYS, shared.pop())
+        return replace(self, seats=seats)
+
+    def _regular_sources(self, old, term):
+        """Map each meeting of a changed pattern to the old pattern's meeting in its week."""
+        sources = {}
+        for week in {term.week_of(day) for day in DAYS} if self.pattern != old.pattern else ():
+            days = {day for day in DAYS if term.week_of(day) == week}
+            old_meetings, meetings = on_days(old.pattern, days), on_days(self.pattern, days)
+            sources |= {meeting: source for source, meeting in pair(old_meetings, meetings).items()}
+            for source, meeting in pair(weekly(old.hours, days), weekly(self.hours, days)).items():
+                if source in old_meetings and meeting in meetings - old_meetings:
+                    # In the week of the change, a meeting whose source has taken place is like next week's.
+                    day = min(source.day + timedelta(weeks=source in meetings), DAYS[-1])
+                    sources[meeting] = source._replace(day=day)
+        return sources
+
+    def _sources(self, old, term):
+        """Map each meeting that takes place to the old one that it continues."""
+        meetings, old_meetings, regular = self.meetings(term), old.meetings(term), self._regular_sources(old, term)
+        originals = {actual: key for key, actual in self.exceptions.items()}
+        sources = {meeting: meeting for meeting in meetings & old_meetings}
+        for meeting in meetings - old_meetings - self.added:
+            original = originals.get(meeting, meeting)
+            original = regular.get(original, original)
+            sources[meeting] = old.exceptions.get(original) or original
+        listed = pair(old_meetings - set(sources.values()), meetings - sources.keys())
+        return sources | {meeting: source for source, meeting in listed.items()}
+
     def has_met(self, term, today):
         return term.is_running(today) and any(meeting.day < today for meeting in self.meetings(term))
 
@@ -402,14 +442,9 @@ class Model:
         return Model(self.today, dict(self.terms), dict(self.sections), dict(self.rooms), dict(self.closed))
 
     def with_amended(self, name, new):
-        """Return a copy with a changed section. An enrollment that all its single dates share moves with them."""
-        old, term = self.sections[name], self.terms[new.term]
-        old_days, new_days = old.single_dates(term), {meeting.day for meeting in new.meetings(term)}
-        enrollments = {old.seats[day] for day in old_days}
-        if old_days - new_days and new_days - old_days and len(enrollments) == 1:
-            new = replace(new, seats=dict.fromkeys(DAYS, enrollments.pop()))
+        """Return a copy with a changed section."""
         model = self.copy()
-        model.sections[name] = new
+        model.sections[name] = new.with_enrollments_from(self.sections[name], self.terms[new.term])
         return model
 
     def meetings(self, name):
