@@ -40,7 +40,8 @@ def outcome_in_words(preview: ListPreview, translate: Translations) -> str:
     assigned_count = preview.assigned_count - around_dates_count
     # "No section gets a room" would be false if some get one for most of their dates.
     if assigned_count < total and (assigned_count or not around_dates_count):
-        sentences.append(translate("plan.assigned", count=assigned_count, total=total))
+        key = "plan.assigned_on_every_date" if around_dates_count else "plan.assigned"
+        sentences.append(translate(key, count=assigned_count, total=total))
     if around_dates_count:
         sentences.append(translate("imports.headings.taken_dates", count=around_dates_count) + ".")
     if cancelled_count := sum(row.is_released for row in preview.rows):

@@ -84,6 +84,12 @@ def test_undo_import_without_an_id_skips_the_batch(site, term, import_list, book
     assert last_import(LocalLog(lambda: site.cluster.config).current()) == list_id
 
 
+def test_undo_of_the_list_names_a_class_that_the_batch_booked(site, term, freed_rooms, open_preview):
+    open_preview().submit()
+    assert "left alone: the section was booked again" in site.run("undo-import", "--yes", code=1)
+    assert f"{term}-2" in site.run("allocations", "--term", term, "--program", "Law")
+
+
 def test_no_button_while_no_room_is_free(browse, term, import_list, book_event):
     book_event("2026-10-27")
     import_list(f"{HEADER}1,Health,101,Tu 10-12\n")

@@ -114,7 +114,7 @@ def import_of_event(history: RequestHistory, seq: int) -> str | None:
 def last_import(history: RequestHistory) -> str | None:
     """Return the id of the latest import that requested or changed anything, or None."""
     for seq, attribution in reversed(list(history.attributed_events())):
-        is_list = attribution.import_id and not is_room_batch(attribution.import_id)
+        is_list = _is_list_import(attribution.import_id)
         if is_list and ((note := history.event_summary(seq)) is None or note.type == "Corrected"):
             return attribution.import_id
     return None
@@ -165,7 +165,8 @@ class _ImportReader:
             for booking in history.bookings(term, [CONFIRMED], after=min(self.seqs, default=history.seq)):
                 if booking.number not in self.seqs and not booking.cancelled_seq:
                     self._sections_booked_since_import.update(section_keys_by_kind(booking))
-                    if (origin := booking.at(0).origin) and origin.replaces and not booking.timeline()[0].import_id:
+                    origin = booking.at(0).origin
+                    if origin and origin.replaces and not _is_list_import(booking.timeline()[0].import_id):
                         self._hand_bookings |= dict.fromkeys(origin.replaces, booking)
 
     def changes_of(self, booking: Booking) -> Iterator[ImportChange]:
@@ -268,6 +269,10 @@ class _ImportReader:
         change = _build_change(UndoAction.WITHDRAW, booking, Obstacle.CHANGED_SINCE if is_changed else None)
         change = change._replace(replaces=tuple(old.number for old in booking.at(0).replaced_bookings))
         yield self._limit_release_change(change, booking, booking.number)
+
+
+def _is_list_import(import_id: str) -> bool:
+    return bool(import_id) and not is_room_batch(import_id)
 
 
 def _build_change(action: UndoAction, booking: Booking, obstacle: Obstacle | None = None) -> ImportChange:

@@ -34,7 +34,6 @@ from projections.rooms.planning.trial.nearly_free_changes import amend_around_da
 from projections.rooms.planning.trial.replacements import OTHER_PART_REFUSED, ReplacementTrial, exact_correction
 from projections.rooms.planning.trial.row_effects import rows_with_effects
 from projections.rooms.planning.trial.seating import ClassSeating, meetings_to_seat
-from projections.rooms.planning.trial.taken_dates import usual_room_of
 
 
 class AppliedChanges(NamedTuple):
@@ -179,15 +178,11 @@ class BookingChanges:
         if correction is None:
             return
         self._steps.append(correction)
-        applied = {amendment[:2]: amendment for amendment in correction.amendments}
+        applied = {amendment[:2] for amendment in correction.amendments}
         for index in indexes:
-            if amendment := applied.get(self._amendments[index][:2]):
+            if self._amendments[index][:2] in applied:
                 del self._amendments[index]
                 self._seat_later(index)
-                if amendment.unplaced:
-                    booking = self._dry_run.booking(amendment.faculty_id, amendment.transaction_id)
-                    remaining = date_scope(self._term.calendar, self._dry_run.since).times
-                    self._rows[index] = self._rows[index]._replace(usual_room=usual_room_of(booking, remaining))
 
     def _move_around_dates(self) -> bool:
         """Give changed rows their named rooms where those are free. An unchanged row waits until all its dates are."""

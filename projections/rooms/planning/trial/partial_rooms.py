@@ -15,7 +15,7 @@ from projections.rooms.domain.periods import NEVER, Times, union
 from projections.rooms.domain.requested_dates import resolve_dates, span_on_date
 from projections.rooms.domain.term_calendar import InvalidDates, Occurrence
 from projections.rooms.domain.transaction_ids import request_id_of
-from projections.rooms.planning.preview_results import RowsByIndex, TakenDate
+from projections.rooms.planning.preview_results import PreviewRow, RowsByIndex, TakenDate
 from projections.rooms.planning.trial.dry_run import DryRun, requirements_to_send
 from projections.rooms.planning.trial.taken_dates import best_nearly_free_room, usual_room_of
 from projections.rooms.state.term import Term
@@ -25,8 +25,7 @@ def rows_with_partial_rooms(dry_run: DryRun, term: Term, rows: RowsByIndex) -> R
     """Return the rows that get `usual_room`, `unplaced` or `taken_dates`."""
     if term.calendar is None:
         return {}
-    users = _users_of_rooms(dry_run, term, {row.usual_room for row in rows.values()} - {""})
-    updated = {}
+    updated, elsewhere = {}, {}
     for index, row in rows.items():
         is_booked = row.has_room and not row.is_refused and row.result.now is not None
         if not is_booked or (row.wish.faculty_id, request_id_of(row.wish.transaction_id)) not in term.split:
@@ -37,13 +36,23 @@ def rows_with_partial_rooms(dry_run: DryRun, term: Term, rows: RowsByIndex) -> R
         coming = _coming_meetings(dry_run, booking)
         times_by_room = {room.id: times for room, times in booking.rooms_during(coming).items()}
         row = row._replace(unplaced=booking.dated_times(coming - union(times_by_room.values())).occurrences())
-        if row.usual_room in times_by_room:
-            elsewhere = booking.dated_times(coming - times_by_room[row.usual_room]).occurrences()
-            row = row._replace(taken_dates=_taken_dates(dry_run, booking, elsewhere, users[row.usual_room]))
-        elif times_by_room and sum(row.wish.room_counts) == 1 and not row.request.is_spread:
+        is_booked_around_dates = row.usual_room in times_by_room
+        has_one_room = sum(row.wish.room_counts) == 1 and not row.request.is_spread
+        if times_by_room and has_one_room and not is_booked_around_dates:
             row = row._replace(usual_room=usual_room_of(booking, coming))
+            is_booked_around_dates = bool(row.unplaced) and _has_new_times(row)
+        if is_booked_around_dates:
+            elsewhere[index] = booking, booking.dated_times(coming - times_by_room[row.usual_room]).occurrences()
         updated[index] = row
+    users = _users_of_rooms(dry_run, term, {updated[index].usual_room for index in elsewhere})
+    for index, (booking, meetings) in elsewhere.items():
+        row = updated[index]
+        updated[index] = row._replace(taken_dates=_taken_dates(dry_run, booking, meetings, users[row.usual_room]))
     return updated
+
+
+def _has_new_times(row: PreviewRow) -> bool:
+    return row.is_amended and any(effect.requirements.times != effect.old_requirements.times for effect in row.effects)
 
 
 def rows_with_nearly_free_rooms(dry_run: DryRun, term: Term, rows: RowsByIndex) -> RowsByIndex:

@@ -29,6 +29,7 @@ from projections.rooms.planning.trial.taken_dates import (
     substitutes_in,
     with_planned_room,
 )
+from projections.rooms.policies.other_times import OtherTime
 from projections.rooms.state.term import Term
 
 RoomPlanner: TypeAlias = Callable[..., Plan]
@@ -128,6 +129,8 @@ class RequestTrial:
             row = rows[index]
             elsewhere = substitutes_in(dry_run.booking(*row.wish.key), (meeting for meeting, _ in row.elsewhere))
             rows[index] = row._replace(elsewhere=elsewhere, result=dry_run.stored_result(row.request))
+        if indexes:
+            preview = self._without_taken_suggestions(preview)
         if not preview.moves:
             return preview
         # The moves may be what frees a substitute.
@@ -140,6 +143,16 @@ class RequestTrial:
             else:
                 first.append(index)
         return preview._replace(first=first, planned=[*late, *preview.planned])
+
+    def _without_taken_suggestions(self, preview: ListPreview) -> ListPreview:
+        """Drop the other times that the plan suggests in rooms which substitutes have taken since."""
+        if preview.plan is None:
+            return preview
+        term, unassigned = self._dry_run.term(self._term), {}
+        for section, shortage in preview.plan.unassigned.items():
+            other_times = [each for each in shortage.other_times if _is_free(each, term)]
+            unassigned[section] = shortage._replace(other_times=other_times)
+        return preview._replace(plan=preview.plan._replace(unassigned=unassigned))
 
     def _keep_named_rooms(self, indexes: Iterable[int], over_capacity: Set[int]) -> list[int]:
         """Give each new section the room that its row names if it fits and is free, and return those sections."""
@@ -276,6 +289,11 @@ class RequestTrial:
         if row.elsewhere:
             return self._may_have_room(row.wish, row.planned)
         return is_suitable(row.planned, row.wish, term, must_be_free=True)
+
+
+def _is_free(other_time: OtherTime, term: Term) -> bool:
+    parts = term.catalog.bits[term.catalog.ids.index(other_time.room)]
+    return not parts & ~term.free_at(other_time.hours)
 
 
 def _spread_rows_in_order(rows: RowsByIndex, indexes: Iterable[int]) -> list[int]:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from functools import partial
-from itertools import chain
 from typing import Final
 
 from projections.rooms.commands import PlacementChange
@@ -13,7 +12,7 @@ from projections.rooms.domain.catalog import positions_in
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.meeting_times import hours_from_spans
-from projections.rooms.domain.periods import Times
+from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.placements import unplaced_times
 from projections.rooms.domain.requirements import ANY, DatedSpan
 from projections.rooms.domain.series import dated_span_of
@@ -58,29 +57,32 @@ def best_nearly_free_room(request: ImportedRequest, term: Term, since: str) -> s
 
 def is_only_nearly_free(request: ImportedRequest, room_id: str, term: Term, since: str) -> bool:
     """Return whether a new request may have a room although it is taken on some of its dates."""
-    if not (may_be_booked_around_dates(request, term) and _taken_meetings(request, room_id, term)):
+    if not (may_be_booked_around_dates(request, term) and (taken := set(_taken_meetings(request, room_id, term)))):
         return False
     assert term.calendar is not None
-    room = 1 << term.catalog.ids.index(room_id)
-    free_during = partial(_rooms_free_for, term)
-    return any(nearly_free_rooms_in_term(request.requirements.times, term.calendar, since, room, free_during))
+    hours = request.requirements.times
+    return any(nearly_free_rooms_in_term(hours, term.calendar, since, 1, lambda meeting: int(meeting not in taken)))
 
 
-def _taken_meetings(request: ImportedRequest, room_id: str, term: Term) -> list[DatedSpan]:
+def _taken_meetings(request: ImportedRequest, room_id: str, term: Term) -> list[Times]:
     position = term.catalog.ids.index(room_id)
     hours = request.requirements.times
     if term.calendar is None or not term.catalog.bits[position] & ~term.free_at(hours):
         return []
-    meetings = chain.from_iterable(meetings_by_weekly_time(hours, term.calendar))
-    taken = (meeting for meeting in meetings if not _rooms_free_for(term, meeting) >> position & 1)
-    return sorted(dated_span_of(term.calendar.occurrences(meeting)[0]) for meeting in taken)
+    taken = []
+    for meetings in meetings_by_weekly_time(hours, term.calendar):
+        if meetings and not _rooms_free_for(term, union(meetings)) >> position & 1:  # most weekly times are free
+            taken += [meeting for meeting in meetings if not _rooms_free_for(term, meeting) >> position & 1]
+    return taken
 
 
 def with_planned_room(row: PreviewRow, room: str | None, term: Term) -> PreviewRow:
     """Set a new request's planned room. If that is only nearly free, its taken meetings have no room for now."""
-    taken = _taken_meetings(row.wish, room, term) if room else ()
-    usual_room = room if room and taken else ""
-    return row._replace(planned=room, elsewhere=tuple(map(Substitute, taken)), usual_room=usual_room)
+    if not room or not (taken := _taken_meetings(row.wish, room, term)):
+        return row._replace(planned=room, elsewhere=(), usual_room="")
+    assert term.calendar is not None
+    meetings = sorted(dated_span_of(term.calendar.occurrences(meeting)[0]) for meeting in taken)
+    return row._replace(planned=room, elsewhere=tuple(map(Substitute, meetings)), usual_room=room)
 
 
 def _rooms_free_for(term: Term, meeting: Times) -> int:

@@ -55,7 +55,7 @@ def test_only_the_run_that_leaves_a_meeting_without_a_room_fails(office):
     assert run_import(rows, "--dry-run").status == 1
     first = run_import(rows)
     assert first.status == 1
-    assert "1 of 2 sections gets a room. One section needs another room on some dates." in first.stdout
+    assert "1 of 2 sections gets its room on every date. One section needs another room on some dates." in first.stdout
     assert "line 2: Chemistry 1: Large, except September 25 (Open day): no room" in first.stdout
     repeated = run_import(rows, "-o", "json")
     assert repeated.status == 0
@@ -320,3 +320,21 @@ def test_meeting_leaves_its_substitute_once_its_named_room_is_free(office):
     office.run("release", office.booking("Open day", OPEN_DAY).transaction_id, "--faculty", 1, "--reason", "rain")
     assert office.send(rows, "--keep-rooms") == ["changed"]
     assert elsewhere(office, "Physics", "Medium") == {}
+
+
+def test_new_hours_name_the_meeting_that_again_has_no_room(office):
+    close(office, "Large", [4])
+    office.send(ranged("Chemistry", "Tu 10-12", students=80))
+    outcome = run_import(ranged("Chemistry", "Mo 10-12", students=80))
+    assert outcome.status == 1
+    assert "line 2: Chemistry 1: Large, except September 24 (closed): no room" in outcome.stdout
+
+
+def test_advice_omits_a_time_whose_room_becomes_a_substitute(office):
+    book(office, "Medium", day(4, "We"))
+    rows = ranged("Biology", "We 10-12", students=35, room="Medium")
+    rows += ranged("Art", "Th 10-12", room="Large") + ranged("Health", "Th 10-12", students=80)
+    output = run_import(rows, "--keep-rooms").stdout
+    assert elsewhere(office, "Biology", "Medium") == {day(4, "We"): "Large"}
+    assert "A room is free at: Fri 10:00–12:00 (Large)" in output
+    assert "Wed 10:00–12:00 (Large)" not in output

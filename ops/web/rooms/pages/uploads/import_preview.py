@@ -239,7 +239,8 @@ class ImportView:
 
     def _table_row(self, result: RowResult, numbers: Mapping[tuple[int, str], int]) -> TableRow:
         job, translate, request = self._import_job, self._translate, result.request
-        rooms = abbreviate_room_ids(result.rooms) or ""
+        # The taken dates name the substitutes.
+        rooms = abbreviate_room_ids(result.rooms[:1] if result.taken_dates else result.rooms) or ""
         former_rooms = abbreviate_room_ids(result.former_rooms) or ""
         if request is None:
             return TableRow(result, "", self._unreadable_row_texts[id(result)], rooms, former_rooms)
