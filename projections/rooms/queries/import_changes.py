@@ -271,8 +271,8 @@ class _ImportReader:
         yield self._limit_release_change(change, booking, booking.number)
 
 
-def _is_list_import(import_id: str) -> bool:
-    return bool(import_id) and not is_room_batch(import_id)
+def _is_list_import(import_id: str | None) -> bool:
+    return bool(import_id and not is_room_batch(import_id))
 
 
 def _build_change(action: UndoAction, booking: Booking, obstacle: Obstacle | None = None) -> ImportChange:
