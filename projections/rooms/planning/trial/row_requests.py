@@ -148,7 +148,8 @@ class RequestTrial:
         """Drop the other times that the plan suggests in rooms which substitutes have taken since."""
         if preview.plan is None:
             return preview
-        term, unassigned = self._dry_run.term(self._term), {}
+        term = self._dry_run.term(self._term)
+        unassigned = {}
         for section, shortage in preview.plan.unassigned.items():
             other_times = [each for each in shortage.other_times if _is_free(each, term)]
             unassigned[section] = shortage._replace(other_times=other_times)
