@@ -87,7 +87,7 @@ def test_term_break_cannot_be_removed_if_an_exam_would_then_collide_with_a_class
     assert refusal[2:4] == ("NOT_FREE", "room A-1 would be used on 2026-09-07 at 08:00 by Exam and Algebra")
 
 
-def test_temporarily_closed_room_is_not_suggested_as_a_remedy():
+def test_temporarily_closed_room_is_suggested_only_for_the_other_dates():
     campus = FallCampus(40)
     campus.dates()
     campus.close("A-1", TWO_WEEKS)
@@ -95,7 +95,10 @@ def test_temporarily_closed_room_is_not_suggested_as_a_remedy():
     history = campus.history
     number = history.decided[0]
     shortfall = shortfall_of(history, number, build_explanation(history, number))
-    assert (shortfall.blocked, shortfall.remedies) == ([(["A-1"], [40], [])], [])
+    assert shortfall.blocked == [(["A-1"], [40], [])]
+    [remedy] = shortfall.remedies
+    assert (remedy.kind, remedy.rooms) == ("nearly_free", ["A-1"])
+    assert [taken.meeting.day.day for taken in remedy.taken_dates] == [12, 14, 19, 21]
 
 
 def test_swap_of_one_weekly_meeting_leaves_the_other_meetings_in_place():
