@@ -109,6 +109,19 @@ def test_cp08_requests_in_flight_during_failover_get_one_result_each(
     assert max(result["recibo"]["epoch"] for result in results) > primary["epoch"]
 
 
+def import_during_failover(healed: RunningCluster, command: tuple, tmp_path: Path) -> list[dict]:
+    """Run an import, kill the primary after the first sections, and return the results."""
+    primary = healed.active()
+    with spawn(*command, "-o", "json", stderr=tmp_path / "stderr") as process:
+        wait_for(lambda: fetch_status(primary["http"])["commit"] > primary["commit"] + 10, "the first sections")
+        healed.kill(primary["pid"])
+        stdout, _ = process.communicate(timeout=4 * WITHIN_S)
+    results = [json.loads(line) for line in stdout.splitlines()]
+    assert process.returncode == 0, (tmp_path / "stderr").read_text()
+    assert len({result["recibo"]["epoch"] for result in results}) > 1, "the primary was killed too late"
+    return results
+
+
 def test_import_gets_the_previewed_rooms_despite_a_failover(healed: RunningCluster, term: str, tmp_path: Path) -> None:
     """Assigning rooms in file order would give the first section of each pair the room that the second needs."""
     rooms_file, path = tmp_path / "rooms.csv", tmp_path / "sections.csv"
@@ -119,17 +132,10 @@ def test_import_gets_the_previewed_rooms_despite_a_failover(healed: RunningClust
     times = [f"{day} {hour:02}:{minute:02}-{hour:02}:{minute + 10}" for day, hour, minute in slots]
     rows = [f"Course,{n}{needs},20,{when},{needs}" for n, when in enumerate(times) for needs in ("", "computers")]
     path.write_text("\n".join(["course,group,seats,schedule,needs", *rows]))
-    primary = healed.active()
     command = "import", path, "--faculty", 2, "--term", term, "--dir", healed.directory, "--yes"
-    with spawn(*command, "-o", "json", stderr=tmp_path / "stderr") as process:
-        wait_for(lambda: fetch_status(primary["http"])["commit"] > primary["commit"] + 10, "the first sections")
-        healed.kill(primary["pid"])
-        stdout, _ = process.communicate(timeout=4 * WITHIN_S)
-    results = [json.loads(line) for line in stdout.splitlines()]
-    assert process.returncode == 0, (tmp_path / "stderr").read_text()
+    results = import_during_failover(healed, command, tmp_path)
     expected_rooms = list(enumerate(["A-1", "PC-1"] * len(times), start=2))
     assert [(result["line"], *result["aulas"]) for result in results] == expected_rooms
-    assert len({result["recibo"]["epoch"] for result in results}) > 1, "the primary was killed too late"
 
 
 def test_import_around_a_closure_loses_nothing_in_a_failover(healed: RunningCluster, term: str, tmp_path: Path) -> None:
@@ -148,16 +154,9 @@ def test_import_around_a_closure_loses_nothing_in_a_failover(healed: RunningClus
     path.write_text(
         "course,group,seats,schedule,room\n" + "".join(f"Course,{n},80,{t},Hall\n" for n, t in enumerate(times))
     )
-    primary = healed.active()
     command = "import", path, "--faculty", 2, "--term", term, "--dir", healed.directory, "--keep-rooms", "--yes"
-    with spawn(*command, "-o", "json", stderr=tmp_path / "stderr") as process:
-        wait_for(lambda: fetch_status(primary["http"])["commit"] > primary["commit"] + 10, "the first sections")
-        healed.kill(primary["pid"])
-        stdout, _ = process.communicate(timeout=4 * WITHIN_S)
-    results = [json.loads(line) for line in stdout.splitlines()]
-    assert process.returncode == 0, (tmp_path / "stderr").read_text()
+    results = import_during_failover(healed, command, tmp_path)
     assert [result["rooms"] for result in results] == [["Hall", "Spare"]] * len(times)
-    assert len({result["recibo"]["epoch"] for result in results}) > 1, "the primary was killed too late"
     with connect(healed.directory) as client:
         bookings = client.bookings(term=term)
     rooms = [[meeting.room for meeting in booking.meetings] for booking in bookings]

@@ -46,7 +46,7 @@ from projections.rooms.queries.unplaced_meetings import UnplacedMeetings
 
 
 class BatchRow(NamedTuple):
-    """What a class gets, and the meetings that still have no room. `request` is its number, or its denial's."""
+    """A class's new rooms and its remaining unplaced meetings. `request` is the number of its booking or denial."""
 
     request: int
     name: str

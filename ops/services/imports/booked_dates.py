@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from projections.rooms.domain.periods import Times
-from projections.rooms.domain.requested_dates import span_on_date
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.preview_results import PreviewRow
+from projections.rooms.planning.trial.taken_dates import room_of_meeting
 
 
 def read_booked_dates(history: RequestHistory, rows: Iterable[PreviewRow]) -> dict[str, PreviewRow]:
@@ -19,13 +18,11 @@ def read_booked_dates(history: RequestHistory, rows: Iterable[PreviewRow]) -> di
         if not bookings or not bookings[-1].confirmed_seq:
             continue
         booking = bookings[-1].to_state()
-        assert booking.calendar is not None, "only a term with dates has taken dates"
         taken_dates = []
         # Without its planned room, the request was decided like any other, and has one room for all its meetings.
         has_usual_room = any(room.id == row.usual_room for room in booking.rooms_during(booking.meetings))
         for taken in row.taken_dates if has_usual_room else ():
-            times = Times((span_on_date(*taken.meeting, booking.calendar),))
-            room_id = next((room.id for room in booking.rooms_during(times)), "")
+            room_id = room_of_meeting(booking, taken.meeting)
             if room_id != row.usual_room:
                 taken_dates.append(taken._replace(room=room_id))
         previewed = {taken.meeting for taken in row.taken_dates}

@@ -23,7 +23,7 @@ def read_unseated_meetings(
     """Return the meetings that each of these imports may have left without a room or seats."""
     unseated: dict[str, MeetingsByBooking] = {}
     for booking in history.revised_bookings(term) if import_ids else ():
-        # Whoever corrected a booking after the import has seen its rooms, and may have chosen a small one.
+        # Skip bookings that were corrected after the import, because a small room may then be deliberate.
         import_id = _import_id(history, booking.revision_seqs[-1])
         if import_id in import_ids and (times := _unseated_times(history, booking, import_id)):
             unseated.setdefault(import_id, {})[booking.key] = times

@@ -61,7 +61,7 @@ def _day_of(meeting: Span, calendar: TermCalendar) -> date:
 def meetings_by_enrollment(requirements: Requirements, times: Times, calendar: TermCalendar | None) -> dict[int, Times]:
     """Divide `times` into one part for each enrollment that a meeting has.
 
-    Times without a meeting, such as breaks, join the lowest one. On their own they would get a room that nobody uses.
+    Times without a meeting, such as breaks, join the lowest one. Otherwise they would get an unused room.
     """
     if not requirements.earlier_seats:
         return {requirements.seats: times}

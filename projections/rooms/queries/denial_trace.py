@@ -52,7 +52,7 @@ class DenialTrace:
         return cls(requests[row] for row in sorted(requests) if denials)
 
     def _add(self, booking: Booking) -> None:
-        original = booking.at(booking.confirmed_seq)
+        original = booking.at(0)
         is_undone = booking.is_undone
         denials = self._unreplaced
         requirements, origin = original.requirements, original.origin

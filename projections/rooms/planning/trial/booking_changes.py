@@ -197,7 +197,7 @@ class BookingChanges:
     def _move_where_free(self, index: int, move: NamedRoomMove) -> bool:
         booking = self._comparisons[index].booking
         if booking is None or not booking.is_moved_by_hand:
-            move = move._replace(only_from="")  # nobody chose the rooms of its displaced meetings
+            move = move._replace(only_from="")  # its substitutes were not chosen by hand
         correction = move_where_free(self._dry_run, self._term, move)
         if correction is not None:
             self._steps.append(correction)

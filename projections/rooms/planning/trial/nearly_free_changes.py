@@ -12,10 +12,11 @@ from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.placements import meeting_periods
-from projections.rooms.domain.taken_dates import is_nearly_free, may_have_taken_dates, meetings_by_weekly_time
+from projections.rooms.domain.taken_dates import is_nearly_free, meetings_by_weekly_time
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.planning.trial.dry_run import NO_CORRECTION, DryRun
 from projections.rooms.planning.trial.kept_rooms import NamedRoomMove, is_suitable
+from projections.rooms.planning.trial.taken_dates import may_be_booked_around_dates
 from projections.rooms.state.term import Term
 
 
@@ -49,9 +50,9 @@ def move_where_free(dry_run: DryRun, term: Term, move: NamedRoomMove) -> Correct
     """
     booking = dry_run.booking(*move.request.key)
     request = move.request._replace(fit=booking.requirements)
-    is_class = may_have_taken_dates(booking.requirements, sum(request.room_counts)) and not request.is_spread
-    if term.calendar is None or not is_class or not is_suitable(move.room, request, term):
+    if not may_be_booked_around_dates(request, term) or not is_suitable(move.room, request, term):
         return None
+    assert term.calendar is not None
     coming = booking.meetings & date_scope(term.calendar, dry_run.since).times
     times_by_room = {room.id: times for room, times in booking.rooms_during(coming).items()}
     times_by_room[""] = coming - union(times_by_room.values())

@@ -17,7 +17,7 @@ from projections.rooms.domain.term_calendar import InvalidDates, Occurrence
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.planning.preview_results import PreviewRow, RowsByIndex, TakenDate
 from projections.rooms.planning.trial.dry_run import DryRun, requirements_to_send
-from projections.rooms.planning.trial.taken_dates import best_nearly_free_room, usual_room_of
+from projections.rooms.planning.trial.taken_dates import best_nearly_free_room, room_of_meeting, usual_room_of
 from projections.rooms.state.term import Term
 
 
@@ -108,6 +108,5 @@ def _taken_dates(
         times = Times((span_on_date(*meeting, booking.calendar),))
         if user := next((user for user in users if times.overlaps(user.times)), None):
             occupant = section_name(dry_run.state, user.transaction) if user.transaction else ""
-            substitute = next((room.id for room in booking.rooms_during(times)), "")
-            taken_dates.append(TakenDate(meeting, substitute, occupant))
+            taken_dates.append(TakenDate(meeting, room_of_meeting(booking, meeting), occupant))
     return taken_dates

@@ -14,15 +14,16 @@ from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.meeting_times import hours_from_spans
 from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.placements import unplaced_times
+from projections.rooms.domain.requested_dates import span_on_date
 from projections.rooms.domain.requirements import ANY, DatedSpan
-from projections.rooms.domain.series import dated_span_of
+from projections.rooms.domain.series import dated_span_of, occurrence_of
 from projections.rooms.domain.taken_dates import (
     Substitute,
     may_have_taken_dates,
     meetings_by_weekly_time,
     nearly_free_rooms_in_term,
-    times_of_meetings,
 )
+from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.preview_results import PreviewRow
 from projections.rooms.planning.trial.dry_run import NO_CORRECTION, DryRun
@@ -121,9 +122,11 @@ def _seek_together(dry_run: DryRun, term: str, changes: Sequence[PlacementChange
 
 def substitutes_in(booking: BookingState, meetings: Iterable[DatedSpan]) -> tuple[Substitute, ...]:
     """Return these meetings of a booking with the rooms that they have."""
-    assert booking.calendar is not None
-    substitutes = []
-    for meeting in meetings:
-        rooms = booking.rooms_during(times_of_meetings([meeting], booking.calendar))
-        substitutes.append(Substitute(meeting, next((room.id for room in rooms), "")))
-    return tuple(substitutes)
+    return tuple(Substitute(meeting, room_of_meeting(booking, occurrence_of(meeting))) for meeting in meetings)
+
+
+def room_of_meeting(booking: BookingState, meeting: Occurrence) -> str:
+    """Return the id of the room that a booking for one room has for a meeting, or "" if it has none."""
+    assert booking.calendar is not None, "only a term with dates has taken dates"
+    rooms = booking.rooms_during(Times((span_on_date(*meeting, booking.calendar),)))
+    return next((room.id for room in rooms), "")
