@@ -31,9 +31,13 @@ def book(site: Site, course: str, when: str, room: str) -> None:
 
 def test_meeting_is_drawn_between_its_hours_and_listed_on_a_phone(visit: Visitor) -> None:
     page = visit(TUESDAY)
-    meeting = page.get_by_role("link", name="Álgebra")
-    box, nine, eleven = (
-        one.bounding_box() for one in (meeting, *(page.locator(".hour-scale span").nth(index) for index in (1, 3)))
+    # One script finds and measures all three, because a live update may replace the grid between two calls.
+    box, nine, eleven = page.evaluate(
+        """() => {
+            const hours = document.querySelectorAll(".hour-scale span");
+            const meeting = document.querySelector('.day-grid a[title^="Álgebra"]');
+            return [meeting, hours[1], hours[3]].map((element) => element.getBoundingClientRect().toJSON());
+        }"""
     )
     assert box["x"] == pytest.approx(nine["x"] + nine["width"] / 2, abs=3)
     assert box["x"] + box["width"] == pytest.approx(eleven["x"], abs=3)
