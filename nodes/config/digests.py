@@ -48,11 +48,14 @@ def server_digests(config: ClusterConfig) -> dict[str, str]:
 
 
 def web_digests(config: ClusterConfig) -> dict[str, str]:
-    """Return `process_digests`, and the digests of the settings that decide who may use the pages or gets mail."""
+    """Return `process_digests`, and the digests of the settings for the pages and for mail."""
     web, mail = config.web, config.mail
+    web_settings = [sorted(web.hosts), dict(web.people), web.public_timetable]
+    if web.university:  # without a name, the digest must match that of older releases during an upgrade
+        web_settings.append(web.university)
     return process_digests(config) | hash_settings(
         {
-            "web": (sorted(web.hosts), dict(web.people), web.public_timetable),
+            "web": web_settings,
             "web.oidc": web.oidc and web.oidc.access_settings(),
             "mail": mail and (mail.enabled, mail.domain, dict(mail.faculties)),
         }

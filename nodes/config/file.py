@@ -146,6 +146,7 @@ _UNKNOWN_TO_OLDER_RELEASES = (
     "min_copies = 1",
     "one_round_trip = false",
     "public_timetable = false",
+    'university = ""',
 )
 """Defaults that are not written, because older releases refuse keys that they do not know."""
 

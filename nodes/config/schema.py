@@ -58,6 +58,10 @@ def _check_string(value: object) -> str:
     return text
 
 
+def _check_optional_string(value: object) -> str:
+    return "" if value == "" else _check_string(value)
+
+
 def _check_name(value: object) -> str:
     text = _check_string(value)
     if not is_filename_safe(text):
@@ -529,6 +533,9 @@ WEB: Mapping[str, ConfigKey] = {
     ),
     "public_timetable": ConfigKey(
         _check_flag, "`true`, `false`", "whether anyone can see the timetable at `/horario` without signing in"
+    ),
+    "university": ConfigKey(
+        _check_optional_string, _TEXT, "the university's name, shown in the header of pages and the title of calendars"
     ),
     "certificate": ConfigKey(_check_path, _PATH, "the certificate for HTTPS, followed by those of its issuers (PEM)"),
     "key": ConfigKey(_check_path, _PATH, "the certificate's unencrypted private key (PEM)"),

@@ -1,4 +1,4 @@
-"""The `[web]` table of `aulario.toml`: HTTPS, and the university's sign-in."""
+"""The `[web]` table of `aulario.toml`: HTTPS, and the university's name and sign-in."""
 
 from __future__ import annotations
 
@@ -19,6 +19,7 @@ class WebConfig:
     public_timetable   whether /horario is served, without sign-in
     certificate, key   the PEM files with which the web interface serves HTTPS; both or neither
     oidc               the built-in sign-in with OpenID Connect; None if it is turned off
+    university         the name that pages and calendars show; empty if it is not set
     """
 
     socket: Path | None = None
@@ -28,3 +29,4 @@ class WebConfig:
     certificate: Path | None = None
     key: Path | None = None
     oidc: OidcConfig | None = None
+    university: str = ""

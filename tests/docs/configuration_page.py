@@ -106,7 +106,9 @@ def _dates() -> str:
 
 
 def _web() -> str:
-    return _part(DEFAULT.web, schema.WEB, socket="", hosts="", people="", certificate="", key="", oidc="")
+    return _part(
+        DEFAULT.web, schema.WEB, socket="", hosts="", people="", university="", certificate="", key="", oidc=""
+    )
 
 
 def _oidc() -> str:
