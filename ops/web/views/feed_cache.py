@@ -27,8 +27,9 @@ _Value = TypeVar("_Value")
 class FeedCache:
     """The ETags and contents of recently fetched feeds. Use it only from the event loop's thread."""
 
-    def __init__(self, history: RequestHistory) -> None:
+    def __init__(self, history: RequestHistory, university: str = "") -> None:
         self._history = history
+        self._university = university
         self._cached_etags: dict[tuple[str, str, int], str] = {}
         self._contents_by_etag: dict[str, bytes] = {}
 
@@ -56,14 +57,21 @@ class FeedCache:
         return await workers.call(partial(job, feed))
 
     def _compute_etag(self, feed: AccessGrant) -> tuple[int, str]:
-        return self._history.seq, _entity_tag(select_feed_sections(self._history, feed.subject, feed.name), feed.name)
+        terms = select_feed_sections(self._history, feed.subject, feed.name)
+        return self._history.seq, _entity_tag(terms, feed.name, self._university)
 
     def _render_feed(self, feed: AccessGrant) -> tuple[str, bytes]:
         from ops.services.calendars.calendar_files import render_feed_calendar
 
         terms = select_feed_sections(self._history, feed.subject, feed.name)
-        title = "Aulario" if feed.subject == PERSON else feed.name  # no feed reveals an account
-        return _entity_tag(terms, feed.name), render_feed_calendar(terms, title)
+        subject = "Aulario" if feed.subject == PERSON else feed.name  # no feed reveals an account
+        content = render_feed_calendar(terms, calendar_title(self._university, subject))
+        return _entity_tag(terms, feed.name, self._university), content
+
+
+def calendar_title(university: str, subject: str) -> str:
+    """Return the title of a calendar about `subject`, with the university's name if it is set."""
+    return f"{subject} · {university}" if university else subject
 
 
 def preload_calendar_library() -> None:
@@ -71,8 +79,9 @@ def preload_calendar_library() -> None:
     import_module("ops.services.calendars.calendar_files")
 
 
-def _entity_tag(terms: Sequence[TermSections], name: str) -> str:
-    return f'"{sha256(repr((zone_name(), name, terms)).encode()).hexdigest()[:32]}"'
+def _entity_tag(terms: Sequence[TermSections], name: str, university: str) -> str:
+    inputs = zone_name(), calendar_title(university, name), terms
+    return f'"{sha256(repr(inputs).encode()).hexdigest()[:32]}"'
 
 
 def _store_with_eviction(cache: dict[_Key, _Value], key: _Key, value: _Value, size_max: int) -> None:
