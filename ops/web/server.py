@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from functools import cache, partial
 from pathlib import Path
 from typing import Any, Final, NamedTuple
+from urllib.parse import urlencode
 
 from jinja2 import ChoiceLoader, Environment, FileSystemLoader, PrefixLoader, StrictUndefined
 from starlette.applications import Starlette
@@ -66,7 +67,7 @@ class NavigationEntry(NamedTuple):
 
     `link` is the page below `path` that the entry opens, if that is not `path` itself. `is_visible_to` selects the
     users who can use the page; the menu of others leaves it out. `other_paths` are pages outside `path` that belong to
-    the entry.
+    the entry. An entry with `query` opens its page with these parameters, and is current only while the URL has them.
     """
 
     path: str
@@ -75,6 +76,12 @@ class NavigationEntry(NamedTuple):
     is_visible_to: Callable[[SignedInUser], bool] = lambda _person: True
     other_paths: tuple[str, ...] = ()
     is_button: bool = False
+    query: tuple[tuple[str, str], ...] = ()
+
+    @property
+    def url(self) -> str:
+        path = self.link or self.path
+        return f"{path}?{urlencode(self.query)}" if self.query else path
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,6 +95,7 @@ class WebApp:
     own_authentication_path  path prefix under which this application does its own authentication
     public_path              path under which its pages need no sign-in
     api                      serves everything under /api, without sessions
+    university               the university's name, which the pages of all applications show
 
     Requesters get `requester_navigation` instead of `navigation`.
     """
@@ -104,6 +112,7 @@ class WebApp:
     api: ASGIApp | None = None
     public_path: str | None = None
     requester_navigation: Sequence[NavigationEntry] = ()
+    university: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,6 +130,11 @@ class SiteContext:
     def __post_init__(self) -> None:
         object.__setattr__(self, "hub", LiveUpdateHub(self.freshness))
         object.__setattr__(self, "templates", _templates_of(self.apps))
+
+    @property
+    def university(self) -> str:
+        """The university's name, or "" if it is not set."""
+        return next((part.university for part in self.apps if part.university), "")
 
     def freshness(self) -> Freshness:
         """Return how current the pages' data is: the state of the most outdated application, with all warnings."""
@@ -189,15 +203,15 @@ def render_template(request: Request, template: str, status: int = 200, **values
         date_and_minute(us)  the date in words, with the hour and minute
         zone                 the name of the time zone; `is_zone_unknown` if it is UTC only by default
         person               the signed-in person (ops.web.authentication.SignedInUser), or None
+        university           the university's name, or "" if it is not set
         asked_for            the query parameters
         navigation, state, place, language, here, search_path     used by base.html
     """
     site: SiteContext = request.app.state.site
     texts = translations_for(request)
-    path = request.url.path
     person = current_user(request)
     entries = _navigation_entries(request)
-    current_entry = _current_entry(entries, path)
+    current_entry = _current_entry(entries, request)
     freshness = site.freshness()
     common_values = {
         "translate": texts.translate_html,
@@ -210,6 +224,7 @@ def render_template(request: Request, template: str, status: int = 200, **values
         "zone": zone_name(),
         "is_zone_unknown": is_zone_unknown(),
         "person": person,
+        "university": site.university,
         "asked_for": request.query_params,
         "state": {**freshness_to_dict(freshness), "as_of_us": freshness.as_of_us or 0},
         "place": site.hub.current_cursor,
@@ -231,9 +246,12 @@ def _navigation_entries(request: Request) -> list[NavigationEntry]:
     return sorted(entries, key=lambda entry: entry.is_button)
 
 
-def _current_entry(entries: Sequence[NavigationEntry], path: str) -> NavigationEntry | None:
-    """Return the entry with the longest path that contains `path`."""
-    entries_by_path = {prefix: entry for entry in entries for prefix in (entry.path, *entry.other_paths)}
+def _current_entry(entries: Sequence[NavigationEntry], request: Request) -> NavigationEntry | None:
+    """Return the entry with the longest path that contains the request's. Of several, the last one that matches."""
+    path = request.url.path
+    parameters = set(request.query_params.items())
+    matching = [entry for entry in entries if parameters.issuperset(entry.query)]
+    entries_by_path = {prefix: entry for entry in matching for prefix in (entry.path, *entry.other_paths)}
     enclosing_paths = [prefix for prefix in entries_by_path if f"{path}/".startswith(f"{prefix}/")]
     return entries_by_path[max(enclosing_paths, key=len)] if enclosing_paths else None
 

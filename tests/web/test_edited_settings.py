@@ -91,3 +91,11 @@ def test_mail_starts_and_a_corrected_sender_applies_to_refused_notices(site, edi
         server.recipient_replies.clear()
         campus.wait_until_finished()
     assert [message["From"] for message in server.messages] == ["Aulas <aulas@example.edu>"]
+
+
+def test_new_university_name_is_reported_as_needing_a_restart(site, edit):
+    edit(lambda text: text.replace("[web]\n", '[web]\nuniversity = "North"\n'))
+    assert "(web.university) do not apply yet" in settings_causes(site)["restart_pending"]["message"]
+    page = ProxyClient(site, OPERATOR)
+    assert page.count(".university") == 0
+    assert page.text("head title").endswith(" · Aulario")

@@ -96,7 +96,7 @@ def test_long_list_unfolds(visit):
 
 def test_lecturer_reaches_the_timetable_while_no_term_accepts_requests(site):
     page = linked_requester(site, "ana@example.edu")
-    assert page.texts("header nav a") == ["My week", "Ask for a room"]
+    assert page.texts("header nav a") == ["My week", "Timetable", "Free now", "Ask for a room"]
     page.click(page.find("header nav a", "Ask for a room"))
     assert "This term does not accept requests" in page.text("main") and page.count(".day-grid")
 

@@ -43,6 +43,7 @@ from ops.web.rooms.pages.schedules import calendars, public_timetable, rooms, ut
 from ops.web.rooms.pages.uploads import example_files, file_downloads, import_undo, imports
 from ops.web.routes import Access
 from ops.web.server import NavigationEntry, WebApp
+from ops.web.views.day_filter import NOW
 from ops.web.views.links import BOOKING_PATH, MEETING_PATH, SEARCH_PATH
 from ops.web.views.room_map import RoomMapBuilder, publish_history_update
 
@@ -123,7 +124,9 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
         ],
         requester_navigation=[
             NavigationEntry(my_week.PATH, "my_week.title", other_paths=("/solicitudes", MEETING_PATH)),
-            NavigationEntry(BOOKING_PATH, "my_requests.ask", other_paths=("/aulas",)),
+            NavigationEntry("/aulas", "public.title"),
+            NavigationEntry("/aulas", "schedule.free_now", query=(("desde", NOW),)),
+            NavigationEntry(BOOKING_PATH, "my_requests.ask"),
         ],
         lifespan=lifespan,
         freshness=lambda: _follower_freshness(follower),
@@ -131,6 +134,7 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
         search_path=SEARCH_PATH,
         own_authentication_path=FEED_PATH,
         public_path=public_timetable.PATH if config.web.public_timetable else None,
+        university=config.web.university,
     )
 
 
