@@ -94,6 +94,15 @@ def build_routes(
             return ordered_faculties(config.faculty_names(), history)
         return new_request.bookable_faculties(current_user(request), config, history)
 
+    def last_faculty(request: Request, values: Mapping[str, str], term: str) -> str:
+        """Return the faculty of a requester's latest request, unless it is gone or may not book the chosen room."""
+        owner = signed_in_user(request).owner
+        own = history.bookings_of_owner(owner) if owner else []
+        if not own:
+            return ""
+        possible_ids = _possible_faculties(values, list(faculties_for(request)), map_builder.catalog(term))
+        return str(own[-1].faculty_id) if own[-1].faculty_id in possible_ids else ""
+
     def earlier_submission(request: Request, transaction_id: str) -> Booking | None:
         """Return the booking that this form has made already. A requester learns only about their own."""
         person = current_user(request)
@@ -133,12 +142,11 @@ def build_routes(
         params = request.query_params
         translate = translations_for(request)
         values = _read_form_values(params, read_draft(request))
-        # This is a lecturer's only link to the timetable, so it must lead there while no term accepts requests.
+        # The menu links here even while no term accepts requests. The timetable explains that.
         if is_requester(request) and not params and find_term(request, values) is None:
             return RedirectResponse("/aulas", 303)
         form_term = select_term(request, values)
         term = form_term.name
-        person = current_user(request)
         calendar = map_builder.calendar(term)
         is_closed = term in history.terms and history.terms[term].closed_seq and form_term.has_the_dates
         faculties = faculties_for(request)
@@ -153,8 +161,7 @@ def build_routes(
             return ask_for_dates(request, values, term)
         if not values["id"]:
             # The URL carries the transaction id, so submitting twice creates only one booking.
-            if person and person.owner and (own := history.bookings_of_owner(person.owner)):
-                values["facultad"] = values["facultad"] or str(own[-1].faculty_id)
+            values["facultad"] = values["facultad"] or last_faculty(request, values, term)
             details = details_to_repeat(request)
             values["nota"] = values["nota"] or details.get("note", "")
             values["contacto"] = values["contacto"] or details.get("contact", "")
