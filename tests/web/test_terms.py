@@ -335,3 +335,21 @@ def test_publishing_without_a_public_timetable_names_the_missing_step(site, brow
     assert "public_timetable = true" in page.text("#visibility")
     assert not page.count("#visibility a")
     check_look(page, "published-privately")
+
+
+def test_imports_of_a_closed_term_are_listed_on_request(site, browse, check_look, tmp_path):
+    term = "2041 A&B"
+    (tmp_path / "rooms.csv").write_text("Room,Seats\nOld-1,40\n")
+    (tmp_path / "courses.csv").write_text("Faculty,Course,Students,Hours\n1,History,30,Tu 10-12\n")
+    site.run("term", "open", term, "--rooms", tmp_path / "rooms.csv", "--yes")
+    site.run("import", tmp_path / "courses.csv", "--term", term, "--yes")
+    page = browse("/periodos", language="en")
+    assert "1 booked" in page.find(".imports", term).text()
+
+    site.run("term", "close", term, "--yes")
+    page.reload()
+    assert page.count(".imports", term) == 0
+    check_look(browse("/periodos"), "closed-imports")
+    page.click(f"Imports for term {term}")
+    assert "1 booked" in page.find("#chosen-imports", term).text()
+    assert not page.find("#chosen-imports").links("Undo")

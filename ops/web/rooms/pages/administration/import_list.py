@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import NamedTuple
 
 from ops.text.actors import person_in_words
@@ -12,7 +12,8 @@ from ops.web.actions.permissions import principal_for_faculty
 from ops.web.authentication import SignedInUser
 from projections.rooms.domain.attribution import is_room_batch
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.import_summaries import ImportSummary, list_imports, summarize_import
+from projections.rooms.queries.import_index import ImportIndex
+from projections.rooms.queries.import_summaries import ImportSummary
 
 
 class ImportRow(NamedTuple):
@@ -34,14 +35,23 @@ def import_result_in_words(summary: ImportSummary, translate: Translations) -> s
 
 
 def import_rows_by_term(
-    history: RequestHistory, files: Sequence[StoredFile], person: SignedInUser | None, translate: Translations
+    history: RequestHistory,
+    index: ImportIndex,
+    files: Sequence[StoredFile],
+    person: SignedInUser | None,
+    translate: Translations,
+    *,
+    collapsed_terms: Collection[str],
 ) -> dict[str, list[ImportRow]]:
-    """Return each term's imports and files, newest first."""
-    rows: dict[str, list[ImportRow]] = {}
-    unlisted_files = list(files)
-    for logged in list_imports(history):
-        summary = summarize_import(history, logged)
-        first_seq = logged.seqs[0]
+    """Return each term's imports and files, newest first. A collapsed term that has any gets an empty list."""
+    rows: dict[str, list[ImportRow]] = {file.term: [] for file in files}
+    unlisted_files = [file for file in files if file.term not in collapsed_terms]
+    for logged in index.imports():
+        term_rows = rows.setdefault(logged.term, [])
+        if logged.term in collapsed_terms:
+            continue
+        summary = index.summary(logged)
+        first_seq = logged.first_seq
         file = next((file for file in unlisted_files if file.import_id == logged.id), None)
         if file is not None:
             unlisted_files.remove(file)
@@ -53,13 +63,13 @@ def import_rows_by_term(
             result=import_result_in_words(summary, translate),
             person=person_in_words(history, first_seq, translate),
             undo_id=logged.id if is_open and may_undo else "",
-            undone_us=history.ts_us(logged.undo_seqs[-1]) if logged.undo_seqs else 0,
+            undone_us=history.ts_us(logged.undone_seq) if logged.undone_seq else 0,
             is_room_batch=is_room_batch(logged.id),
         )
-        rows.setdefault(summary.term, []).append(row)
+        term_rows.append(row)
     # These files changed nothing, or were stored by a release that did not record their import.
     for file in unlisted_files:
-        rows.setdefault(file.term, []).append(ImportRow(file.stored_us, file))
+        rows[file.term].append(ImportRow(file.stored_us, file))
     for term_rows in rows.values():
         term_rows.sort(key=lambda row: -row.ts_us)
     return rows

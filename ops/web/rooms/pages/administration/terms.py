@@ -71,6 +71,7 @@ from projections.rooms.commands import ACCEPTED
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.queries.catalog_preview import requests_losing_rooms
+from projections.rooms.queries.import_index import ImportIndex
 from projections.rooms.queries.room_status import CLOSED, SHARED, STATES, TAKEN
 from projections.rooms.queries.years import is_year
 
@@ -117,13 +118,19 @@ def build_routes(
     """Return the routes of the term pages."""
     uploads: Uploads[CatalogUpload] = Uploads()
     chooser = ColumnChooser(ROOM_FILES)
+    import_index = ImportIndex(follower.history)
 
     async def show_terms_page(request: Request, status: int = 200, **extra_context: object) -> Response:
         linked_term = request.query_params.get("periodo") or map_builder.preselected_term
         context = {"error": None, "columns": None, "sheets": (), "typed": linked_term} | extra_context
         person = current_user(request)
         files = await downloadable_files(request, store)
-        context["imports"] = import_rows_by_term(follower.history, files, person, translations_for(request))
+        # Closed terms accumulate for years, so their imports are listed only on request.
+        closed_terms = {name for name, term in follower.history.terms.items() if term.closed_seq is not None}
+        collapsed_terms = closed_terms - {request.query_params.get("importaciones", "")}
+        context["imports"] = import_rows_by_term(
+            follower.history, import_index, files, person, translations_for(request), collapsed_terms=collapsed_terms
+        )
         context["may_import"] = person is not None and may_request_rooms(person)
         warnings: list[str] = []
         for name in follower.history.terms:
