@@ -130,6 +130,7 @@ def _summary(copy):
     summary["the read model's _rows_by_correction"] = _without_empty(copy.history._rows_by_correction)
     summary["the read model's wishes"] = list(copy.history.wishes), copy.history.wishes._open_term_index_by_value
     del summary["the read model's terms"]  # compared by attribute
+    del summary["the read model's _name_index"]  # a cache that readers fill; test_name_index compares it with a scan
     for term in copy.history.terms.values():
         for name in TermRoomHistory.__slots__:
             summary[f"{name} of {term.name}"] = getattr(term, name)

@@ -47,6 +47,11 @@ def search_key(text: str) -> str:
     return "".join(filter(str.isalnum, fold_for_search(text))) or text
 
 
+def search_words(text: str) -> list[str]:
+    """Return the `search_key` of each word of a search. Punctuation counts only if there is nothing else."""
+    return [key for key in map(search_key, text.split()) if key.isalnum()] or [search_key(text)]
+
+
 def without_optional_zeros(name: str) -> str:
     """Remove the zeros that a spreadsheet drops or adds, as in `01` and `1.0`."""
     return _OPTIONAL_ZEROS.sub("", name)

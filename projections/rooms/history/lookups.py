@@ -13,6 +13,7 @@ from projections.rooms.domain.requirements import ANY, EVENTS_PROGRAM, Requireme
 from projections.rooms.domain.term_rules import REQUESTER_ROLE, TermRules
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.columns import CONFIRMED, DENIED, KINDS, NOTE, RESULTS
+from projections.rooms.history.name_index import NameIndex
 from projections.rooms.history.occupants import RoomOccupants
 from projections.rooms.history.parameter_table import ParameterTable
 from projections.rooms.history.records import (
@@ -22,6 +23,10 @@ from projections.rooms.history.records import (
 
 class HistoryLookups(RoomOccupants):
     """The lookups of `RequestHistory`. They return bookings as they were after event `at`, by default the latest."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._name_index = NameIndex()
 
     def booking(self, row: int, at: int | None = None) -> Booking:
         """Return the booking of a `Booking.row` or `OccupiedRoom.row`."""
@@ -53,6 +58,20 @@ class HistoryLookups(RoomOccupants):
         for row in compress(range(first, end), is_wanted):
             if self.term_of(row) == term:
                 yield Booking(self, row, self.seq)
+
+    def candidates_by_name(self, term: str, names: Iterable[str]) -> list[Booking]:
+        """Return a term's bookings that ever had one of these section or course names, oldest first.
+
+        The result may contain other bookings of the term, so the caller must test each.
+        """
+        return [self.booking(row) for row in sorted(self._name_index.rows_by_name(self, term, names))]
+
+    def candidates_by_text(self, term: str, text: str) -> list[Booking]:
+        """Like `candidates_by_name`, for the bookings whose names and details contain every word of a search.
+
+        The details include those that only staff may read.
+        """
+        return [self.booking(row) for row in sorted(self._name_index.rows_by_text(self, term, text))]
 
     def bookings_with_names(self, term: str, names: Iterable[str], after: int) -> Iterator[Booking]:
         """Yield an open term's bookings above number `after` that may be sections with these names, oldest first."""
@@ -91,6 +110,9 @@ class HistoryLookups(RoomOccupants):
         """Return a term's rules, or None if it has none."""
         changes = reversed(self.rule_records.rules.get(term, ()))
         return next((rules for seq, rules in changes if at is None or seq <= at), None)
+
+    def rule_change_seqs(self, term: str) -> list[int]:
+        return [seq for seq, _ in self.rule_records.rules.get(term, ())]
 
     def is_published(self, term: str, at: int | None = None) -> bool:
         """Return whether lecturers, visitors and feeds see a term."""

@@ -84,6 +84,7 @@ class RequestHistory(HistoryLookups):
     def apply(self, batch: Batch) -> None:
         """Apply the next committed batch; the first must start at event 1. Raise UnknownEvent."""
         assert batch.first_seq == self.seq + 1, f"expected seq {self.seq + 1}, not {batch.first_seq}"
+        self._name_index.assign_to_current_thread()
         self._batch_first_seqs.append(batch.first_seq)
         self._batch_times_us.append(batch.ts_us)
         self._batch_hashes += batch.hash

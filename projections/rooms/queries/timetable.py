@@ -120,11 +120,8 @@ def weekly_timetable(
 
 def program_requests(history: RequestHistory, term: str, program: str) -> set[int]:
     """Return the numbers of a term's requests that belong to a program or are cross-listed under it."""
-
-    def belongs_to_program(booking: Booking) -> bool:
-        return program in program_names(booking.program, booking.requirements)
-
-    return {booking.number for booking in history.search(belongs_to_program, term)}
+    candidates = history.candidates_by_name(term, [program])
+    return {each.number for each in candidates if program in program_names(each.program, each.requirements)}
 
 
 def _rooms_of(history: RequestHistory, term: TermRoomHistory, requests: Iterable[int], seq: int) -> set[str]:
@@ -171,9 +168,10 @@ class TimetableExtent(NamedTuple):
     days: int
 
 
-def timetable_extent(chronicle: RequestHistory, term: str) -> TimetableExtent | None:
+def timetable_extent(chronicle: RequestHistory, term: str, *, with_held: bool = True) -> TimetableExtent | None:
     """Return the grid extent that fits all of a term's meetings, or None if no request has meeting times."""
-    distinct_hours = {each.times for each in chronicle.distinct_requirements(term, _ACTIVE) if each.hours}
+    states = _ACTIVE if with_held else (CONFIRMED, CLOSED)
+    distinct_hours = {each.times for each in chronicle.distinct_requirements(term, states) if each.hours}
     spans = [(*divmod(start, SLOTS_A_DAY), end - start) for hours in distinct_hours for start, end in meetings(hours)]
     if not spans:
         return None
@@ -189,8 +187,13 @@ def programs_in(chronicle: RequestHistory, term: str) -> Sequence[str]:
 
 def course_titles(history: RequestHistory, term: str, *, with_held: bool = True) -> dict[str, str]:
     """Return the programs of `programs_in`, each with a title of one of its sections, or "" if none has one."""
+    return titles_of_courses(history.bookings(term, _ACTIVE if with_held else (CONFIRMED, CLOSED)))
+
+
+def titles_of_courses(bookings: Iterable[Booking]) -> dict[str, str]:
+    """Return `course_titles` for these bookings, which must be oldest first."""
     titles: dict[str, str] = {}
-    for booking in history.bookings(term, _ACTIVE if with_held else (CONFIRMED, CLOSED)):
+    for booking in bookings:
         if booking.owner:
             continue
         titles[booking.program] = booking.requirements.title or titles.get(booking.program, "")
@@ -203,20 +206,28 @@ def instructor_requests(history: RequestHistory, term: str) -> dict[str, list[in
     """Return the numbers of a term's requests by instructor. The detail `instructor` separates names with `;`."""
     requests: dict[str, list[int]] = {}
     for booking in history.bookings(term):
-        for name in dict(booking.requirements.details).get("instructor", "").split(";"):
-            if name.strip():
-                requests.setdefault(name.strip(), []).append(booking.number)
+        for name in instructor_names(booking):
+            requests.setdefault(name, []).append(booking.number)
     return requests
+
+
+def instructor_names(booking: Booking) -> list[str]:
+    names = dict(booking.requirements.details).get("instructor", "").split(";")
+    return [name.strip() for name in names if name.strip()]
 
 
 def requests_by_section_name(history: RequestHistory, term: str) -> dict[str, list[int]]:
     """Return the numbers of the requests that have rooms in a term, by each name under which they are displayed."""
     requests: dict[str, list[int]] = {}
     for booking in history.bookings(term, (CONFIRMED, CLOSED)):
-        names = section_name(booking.program, booking.requirements.group), *booking.requirements.further_names
-        for name in () if booking.owner else names:
+        for name in () if booking.owner else section_names(booking):
             requests.setdefault(name, []).append(booking.number)
     return requests
+
+
+def section_names(booking: Booking) -> tuple[str, ...]:
+    """Return the names that select a booking as a section: its own, a new displayed name, and cross-listed ones."""
+    return section_name(booking.program, booking.requirements.group), *booking.requirements.further_names
 
 
 def program_names(program: str, requirements: Requirements) -> set[str]:
