@@ -39,7 +39,7 @@ def public_page(site, path, language="en", **query):
 
 
 def calendar_rooms(page, day):
-    events = Calendar.from_ical(page.click("Add to a calendar").content).walk("VEVENT")
+    events = Calendar.from_ical(page.click("Download").content).walk("VEVENT")
     return [event["LOCATION"] for event in events if f"{event.start:%F}" == day]
 
 
@@ -86,7 +86,7 @@ def test_exam_of_the_course_is_one_card_with_all_its_rooms(site, check_look):
 
 def test_cancelled_exam_stays_in_the_week(site):
     page = site.browse("/aulas/buscar?q=portfolio", language="en")
-    page.click(page.find("#classes a"))
+    page.click(page.find("#classes p a"))
     page.click(page.find("#meeting button", "Cancel"))
     page.submit()
     week = public_page(site, "/semana", grupo="ART 100 A", fecha="2026-11-25")
@@ -107,7 +107,7 @@ def test_cancelled_exam_stays_in_the_week(site):
     ],
 )
 def test_search_matches_the_beginnings_of_words(site, query, expected):
-    assert public_page(site, "/buscar", q=query).texts("#classes a") == expected
+    assert public_page(site, "/buscar", q=query).texts("#classes p a") == expected
 
 
 def test_day_is_filtered_word_by_word(site):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import re
+from functools import partial
 from html import unescape
 
 import pytest
@@ -12,7 +13,7 @@ from starlette.responses import Response
 
 from nodes.config.file import load, render_toml
 from ops.cluster.sign_in_codes import create_sign_in_code
-from ops.web.rooms.pages.schedules import public_timetable as page_cache
+from ops.web.rooms.pages.schedules import public_timetable
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from tests.api.page_routes import routes_of, urls_of
 from tests.unit.rooms.spring_campus import TODAY, SpringCampus
@@ -35,7 +36,7 @@ def site(tmp_path):
 def targets_in(reply):
     """Return the URLs of a page's links, forms and files, or of a redirect."""
     urls = [reply.location, *re.findall(r'\b(?:href|src|action)="([^"]*)"', reply.text)]
-    return [unescape(url) for url in urls if url and not url.startswith("#")]
+    return [unescape(url).removeprefix("webcal://localhost") for url in urls if url and not url.startswith("#")]
 
 
 def crawl(site, urls):
@@ -134,7 +135,7 @@ def test_odd_addresses_get_a_public_error_page_or_the_sign_in(site):
 def test_files_and_language_choice_are_under_the_same_path(site):
     page = site.send("/horario")
     files = [url for url in targets_in(page) if "/static/" in url]
-    assert [site.send(url).status for url in files] == [200] * 4
+    assert [site.send(url).status for url in files] == [200] * 5
     assert site.send("/horario/idioma", "POST", "language=es&to=/horario").location == "/horario"
     assert '<html lang="es">' in site.send("/horario", cookie="aulario-language=es").text
 
@@ -162,20 +163,18 @@ def test_setting_is_off_by_default_and_written_only_if_it_is_on(tmp_path):
         assert load(file, {}, {}).web.public_timetable == ("public_timetable" in file.read_text()) == is_public
 
 
-def test_cache_renders_a_page_once_and_is_bounded(monkeypatch):
-    monkeypatch.setattr(page_cache, "PAGES_MAX", 2)
-    monkeypatch.setattr(page_cache, "WAITING_MAX", 3)
-    cache, rendered = page_cache.ThrottledPageCache(), []
+def test_visitors_beyond_the_queue_are_refused(monkeypatch):
+    monkeypatch.setattr(public_timetable, "WAITING_MAX", 3)
+    throttle = public_timetable.RenderThrottle()
 
-    async def get(*keys):
-        pages = (cache.get(1, key, lambda key=key: rendered.append(key) or Response(key)) for key in keys)
+    async def get(*texts):
+        pages = (throttle.run(partial(Response, text)) for text in texts)
         return await asyncio.gather(*pages, return_exceptions=True)
 
     async def scenario():
-        *_, refused = await get("a", "a", "b", "c")
+        *served, refused = await get("a", "b", "c", "d")
+        assert [page.body for page in served] == [b"a", b"b", b"c"]
         assert isinstance(refused, HTTPException) and refused.status_code == 503
-        await get("b", "c")
-        await get("a")
+        assert (await get("d"))[0].body == b"d"
 
     asyncio.run(scenario())
-    assert rendered == ["a", "b", "c", "a"]

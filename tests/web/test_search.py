@@ -47,7 +47,7 @@ def site(tmp_path_factory):
         ask(linked_requester(site, "eva@example.edu"), "A-2", "Secret viva", fecha="2026-10-21")
         for section, action in (("CDAE 2990 A", "Move to another room"), ("CDAE 1010 A", "Cancel")):
             page = site.browse(f"/aulas/buscar?q={section}", language="en")
-            page.click(page.find("#classes a"))
+            page.click(page.find("#classes p a"))
             page.click(page.find("#meeting button", action))
             if page.count("[value=A-2]"):
                 page.check("[value=A-2]")
@@ -59,7 +59,7 @@ def site(tmp_path_factory):
 def search(page, text):
     page.fill("#site-search", text)
     page.press_enter("#site-search")
-    return page.texts("#classes li")
+    return [" ".join(found.texts("p")) for found in page.find_all("#classes li")]
 
 
 @pytest.fixture(params=["staff", "requester", "visitor"])
@@ -72,7 +72,7 @@ def page(request, site):
 
 def test_classes_are_listed_with_their_next_meetings(page):
     search(page, "cdae")
-    assert page.texts("#classes a") == ["CDAE 1000 A", "CDAE 1010 A", "CDAE 2990 A", "CDAE 2990 B"]
+    assert page.texts("#classes p a") == ["CDAE 1000 A", "CDAE 1010 A", "CDAE 2990 A", "CDAE 2990 B"]
     assert page.find("#classes li", "Trade").texts("p + div p") == [
         "Today, 15:00–16:00 · Cancelled",
         "Thursday, October 15, 15:00–16:00 · A-1",
@@ -80,7 +80,7 @@ def test_classes_are_listed_with_their_next_meetings(page):
     ]
     assert page.find("#classes li", "2990 A").texts("p + div p")[0] == "Today, 11:40–12:55 · A-2 (moved)"
     assert search(page, "food sys") == search(page, "cdae2990")
-    page.click(page.find_all("#classes a")[0])
+    page.click(page.find_all("#classes p a")[0])
     assert page.text("h1").startswith("CDAE 2990 A")
 
 
@@ -98,7 +98,7 @@ def test_cancelled_meetings_on_later_days_are_listed(site, browse):
         "Wednesday, October 28, 18:00–19:00 · Hall",
     ]
     search(page, "concer")
-    page.click(page.find("#classes a"))
+    page.click(page.find("#classes p a"))
     page.click(page.find("#meeting button", "Cancel"))
     page.submit()
     assert search(page, "concer") == ["Concert Saturday, October 17, 18:00–19:00 · Cancelled"]
@@ -122,7 +122,7 @@ def test_rooms_are_listed_and_a_whole_name_leads_to_the_week(page):
 def test_only_staff_and_owners_find_what_is_not_public(site, browse):
     staff = browse("/hoy", language="en")
     search(staff, "secret")
-    assert sorted(staff.texts("#classes a")) == ["Secret draft", "Secret party", "Secret viva"]
+    assert sorted(staff.texts("#classes p a")) == ["Secret draft", "Secret party", "Secret viva"]
     assert search(staff, "noeth")[0].startswith("CDAE 2990 A")
     assert search(linked_requester(site, "eva@example.edu"), "secret") == [
         "Secret viva Wednesday, October 21, 14:00–15:00 · A-2 (not confirmed)"
@@ -149,8 +149,8 @@ def test_student_on_a_phone_sees_the_room_after_one_search_without_scrolling(vis
 def test_public_week_offers_the_calendar_of_its_section(site, browse):
     page = browse("/horario", language="en", signed_in=False)
     search(page, "CDAE 2990 A")
-    page.click(page.find("#classes a"))
-    file = page.click("Add to a calendar")
+    page.click(page.find("#classes p a"))
+    file = page.click("Download")
     events = Calendar.from_ical(file.content).walk("VEVENT")
     meetings = sorted((f"{event.start:%m-%d}", event["LOCATION"]) for event in events)
     days = ("10-15", "10-20", "10-22", "10-27", "10-29", "11-03", "11-05", "11-10", "11-12")

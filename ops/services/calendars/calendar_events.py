@@ -80,18 +80,20 @@ def build_dated_events(term: TermSections, section: CalendarSection) -> list[Cal
     # Nightly imports of enrollments add many versions that differ only in their stamp, and so change no event.
     runs = groupby(section.versions, key=lambda version: version._replace(stamp=section.term_stamp))
     section = section._replace(versions=tuple(next(run) for _, run in runs))
+    events_by_version = (dated_events_of_version(section.id, version, calendar) for version in section.versions)
+    return filter_events_by_room(_current_and_cancelled_events(section, events_by_version), term.rooms)
 
-    def events_of_version(version: SectionVersion) -> Iterator[CalendarEvent]:
-        positions: dict[date, int] = {}
-        for meeting in _weekly_meetings(version, calendar):
-            time = None if version.is_all_week else meeting.time
-            for day, rooms in meeting.rooms.items():
-                position = positions[day] = positions.get(day, 0) + 1
-                yield CalendarEvent(f"{section.id}-{_format_compact_date(day)}-{position}", day, time, rooms)
 
-    return _filter_events_by_room(
-        _current_and_cancelled_events(section, map(events_of_version, section.versions)), term.rooms
-    )
+def dated_events_of_version(
+    section_id: str, version: SectionVersion, calendar: TermCalendar
+) -> Iterator[CalendarEvent]:
+    positions: dict[date, int] = {}
+    for meeting in _weekly_meetings(version, calendar):
+        time = None if version.is_all_week else meeting.time
+        for day, rooms in meeting.rooms.items():
+            position = positions[day] = positions.get(day, 0) + 1
+            uid = f"{section_id}-{_format_compact_date(day)}-{position}"
+            yield CalendarEvent(uid, day, time, rooms, None, False, version.summary, version.stamp)
 
 
 def build_weekly_events(term: TermSections, section: CalendarSection, first: date, last: date) -> list[CalendarEvent]:
@@ -118,7 +120,7 @@ def build_weekly_events(term: TermSections, section: CalendarSection, first: dat
                 for event in _series_events(each_series, by_time[time], version, calendar, first, last)
             ]
         )
-    return _filter_events_by_room(_current_and_cancelled_events(section, versions), term.rooms)
+    return filter_events_by_room(_current_and_cancelled_events(section, versions), term.rooms)
 
 
 @lru_cache(maxsize=1)
@@ -236,7 +238,7 @@ def _current_and_cancelled_events(
     return [*current.values(), *cancelled.values()]
 
 
-def _filter_events_by_room(all_events: list[CalendarEvent], rooms: Rooms | None) -> list[CalendarEvent]:
+def filter_events_by_room(all_events: list[CalendarEvent], rooms: Rooms | None) -> list[CalendarEvent]:
     """Return the events in some rooms, without their other rooms. None selects all events."""
     if rooms is None:
         return all_events

@@ -40,7 +40,10 @@ def render_feed_calendar(terms: Iterable[TermSections], name: str) -> bytes:
 
     It omits cancelled events: a subscription drops what is missing, and some applications show them as ordinary ones.
     """
-    events = (event for event in _all_dated_events(terms) if not event.is_cancelled)
+    return render_subscription((event for event in _all_dated_events(terms) if not event.is_cancelled), name)
+
+
+def render_subscription(events: Iterable[CalendarEvent], name: str) -> bytes:
     return _render_icalendar(_EventWriter(in_utc=True).write(events), name)
 
 

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable
 from typing import Final, NamedTuple
 
-from ops.services.calendars.class_bookings import course_booking_numbers, section_booking_numbers
+from ops.services.calendars.class_bookings import course_booking_numbers
 from projections.rooms.directory.grants import PERSON
+from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.periods import Times, union
@@ -22,7 +23,7 @@ PROGRAM: Final = "program"
 SECTION: Final = "section"
 
 _NO_ROOM: Final = "Sin aula / No room"
-"""The location of a person's meeting that has no room. A calendar application does not state its user's language."""
+"""The location of a meeting that has no room. A calendar application does not state its user's language."""
 
 
 class ChangeStamp(NamedTuple):
@@ -83,22 +84,13 @@ def select_sections(
     A joined room stands for its parts. A closed term is shown in its final state.
     """
     term_history = history.terms[term]
-    seq, catalog = term_history.last_seq or history.seq, term_history.catalog
-    rooms = None
-    positions = None
-    if room is not None or building is not None:
-        rooms = _selected_single_room_ids(term_history, room, building)
-        positions = [
-            index
-            for index, candidate in enumerate(catalog.rooms)
-            if set(candidate.parts or (candidate.id,)) & set(rooms)
-        ]
+    rooms = None if room is None and building is None else select_single_rooms(term_history, room, building)
     sections = tuple(
         _build_calendar_section(booking)
-        for booking in _bookings_with_meetings(history, term_history, positions)
+        for booking in bookings_with_meetings(history, term_history, rooms)
         if program is None or program in _program_names(booking)
     )
-    return TermSections(term_history.calendar_at(seq), sections, rooms)
+    return TermSections(term_history.calendar_at(term_history.last_seq or history.seq), sections, rooms)
 
 
 def _select_sections_by_number(history: RequestHistory, term: str, numbers: Collection[int]) -> TermSections:
@@ -108,23 +100,12 @@ def _select_sections_by_number(history: RequestHistory, term: str, numbers: Coll
     for booking in map(history.booking_by_number, sorted(numbers)):
         if booking.term is term_history:
             final = booking.at(term_history.last_seq or history.seq)
-            if _has_meetings(final):
+            if has_meetings(final):
                 sections.append(_build_calendar_section(final))
     return TermSections(term_history.calendar_at(history.seq), tuple(sections))
 
 
-def select_subject_sections(
-    history: RequestHistory, terms: Sequence[str], kind: str, name: str
-) -> tuple[TermSections, ...]:
-    """Return the sections of a room or building, or all that a course or section attends, in each of these terms."""
-    if kind in (ROOM, BUILDING):
-        return tuple(select_sections(history, term, **{kind: name}) for term in terms)
-    find_numbers = course_booking_numbers if kind == PROGRAM else section_booking_numbers
-    numbers = find_numbers(history, terms, name)
-    return tuple(_select_sections_by_number(history, term, numbers) for term in terms)
-
-
-def _selected_single_room_ids(term: TermRoomHistory, room: str | None, building: str | None) -> tuple[str, ...]:
+def select_single_rooms(term: TermRoomHistory, room: str | None, building: str | None = None) -> tuple[str, ...]:
     candidates = [single.id for single in term.catalog.single_rooms if building in (None, single.building)]
     if room is None:
         return tuple(candidates)
@@ -137,7 +118,11 @@ def select_feed_sections(history: RequestHistory, kind: str, name: str) -> tuple
     """Return the sections of a room, building, program or person in all terms that feeds show."""
     if kind == PERSON:
         return _select_personal_sections(history, name)
-    return select_subject_sections(history, terms_shown_in_feeds(history), kind, name)
+    terms = terms_shown_in_feeds(history)
+    if kind in (ROOM, BUILDING):
+        return tuple(select_sections(history, term, **{kind: name}) for term in terms)
+    numbers = course_booking_numbers(history, terms, name)
+    return tuple(_select_sections_by_number(history, term, numbers) for term in terms)
 
 
 def _select_personal_sections(history: RequestHistory, account: str) -> tuple[TermSections, ...]:
@@ -162,7 +147,7 @@ def find_feed_subject(history: RequestHistory, kind: str, text: str, term_names:
     """Return the name of a room or building of these terms, or of a program, ignoring spelling variants."""
     terms = [history.terms[term_name] for term_name in term_names]
     if kind == PROGRAM:
-        bookings = (booking for term in terms for booking in _bookings_with_meetings(history, term))
+        bookings = (booking for term in terms for booking in bookings_with_meetings(history, term))
         names = {*history.programs.values(), *(name for booking in bookings for name in _program_names(booking))}
     else:
         names = {room.id if kind == ROOM else room.building for term in terms for room in term.catalog.current_rooms}
@@ -171,15 +156,20 @@ def find_feed_subject(history: RequestHistory, kind: str, text: str, term_names:
     return min((term_name for term_name in names if normalize_name(term_name) == normalize_name(text)), default=None)
 
 
-def _bookings_with_meetings(
-    history: RequestHistory, term: TermRoomHistory, positions: Iterable[int] | None = None
+def bookings_with_meetings(
+    history: RequestHistory, term: TermRoomHistory, single_rooms: Iterable[str] | None = None
 ) -> list[Booking]:
-    """Return the confirmed requests with meetings that have or once had a room at one of these catalog positions."""
+    """Return the confirmed requests with meetings that have or once had one of these rooms, or any room."""
+    positions = None
+    if single_rooms is not None:
+        wanted = set(single_rooms)
+        rooms = enumerate(term.catalog.rooms)
+        positions = [position for position, room in rooms if not wanted.isdisjoint(room.parts or (room.id,))]
     bookings = history.bookings_in_rooms(term, positions, term.last_seq)
-    return list(filter(_has_meetings, bookings))
+    return list(filter(has_meetings, bookings))
 
 
-def _has_meetings(booking: Booking) -> bool:
+def has_meetings(booking: Booking) -> bool:
     return booking.state == CONFIRMED or bool(booking.past_placements)
 
 
@@ -202,18 +192,20 @@ def _build_calendar_section(booking: Booking) -> CalendarSection:
         if step.kind in ("TermDated", "TermRelisted"):
             term_stamp = build_stamp(sequence, step.ts_us)
         else:
-            versions.append(_build_section_version(step.after, build_stamp(sequence, step.ts_us)))
+            versions.append(build_section_version(step.after, build_stamp(sequence, step.ts_us)))
     if (closed_seq := booking.term.closed_seq) is not None and (dropped_times := booking.at(closed_seq).dropped_times):
         stamp = build_stamp(len(steps), booking.history.ts_us(closed_seq))
         versions.append(versions[-1]._replace(meetings=versions[-1].meetings - dropped_times, stamp=stamp))
     return CalendarSection(f"{booking.transaction_id}-{booking.number}", tuple(versions), term_stamp)
 
 
-def _build_section_version(booking: Booking, change_stamp: ChangeStamp) -> SectionVersion:
-    """Describe a booking with the current names of its rooms."""
+def build_section_version(
+    booking: Booking, change_stamp: ChangeStamp, catalog: Catalog | None = None
+) -> SectionVersion:
+    """Describe a booking with the names that its rooms have in `catalog`, by default the current one."""
     requirements, names, placements = booking.requirements, booking.full_name, []
     for placement in booking.placements:
-        room = booking.term.catalog.rooms[placement.room]
+        room = (catalog or booking.term.catalog).rooms[placement.room]
         placements += [(part, placement.times) for part in room.parts or (room.id,)]
     meetings = Times.of(booking.hours) - booking.to_state().released
     if isinstance(booking, PersonalBooking) and (unplaced := meetings - union(times for _, times in placements)):

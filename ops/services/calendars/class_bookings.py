@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator
 
 from projections.rooms.domain.name_matching import normalize_name
-from projections.rooms.domain.requirements import section_name
+from projections.rooms.domain.periods import Times
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import CLOSED, CONFIRMED, RequestHistory
+from projections.rooms.history.store import CLOSED, CONFIRMED, DENIED, RequestHistory
 from projections.rooms.planning.row_dates import is_short_event
-from projections.rooms.queries.timetable import program_names, program_requests
+from projections.rooms.queries.denial_trace import DenialTrace
+from projections.rooms.queries.timetable import program_names, program_requests, section_names
 from projections.rooms.queries.years import is_year
 
 
@@ -36,7 +37,7 @@ def course_booking_numbers(history: RequestHistory, terms: Collection[str], cour
     numbers = set[int]()
     for term in terms:
         numbers |= program_requests(history, term, course)
-    classes = filter(_is_in_timetable, map(history.booking_by_number, numbers))
+    classes = _in_timetable(history, list(map(history.booking_by_number, numbers)))
     return numbers | make_up_numbers(history, classes)
 
 
@@ -63,15 +64,47 @@ def _overlap(history: RequestHistory, term: str, other: str) -> bool:
 def was_ever_published(history: RequestHistory, name: str) -> bool:
     """Return whether a course or section had this name in a published term, even if it was cancelled or renamed."""
     for term in filter(history.is_published, reversed(history.terms)):
-        for booking in history.bookings(term):
+        for booking in history.candidates_by_name(term, [name]):
             if booking.confirmed_seq and not booking.owner and name in _all_names(booking):
                 return True
     return False
 
 
+def announced_denials(history: RequestHistory, bookings: Iterable[Booking]) -> dict[int, Times]:
+    """Return, by number, the meetings of those denied requests that still take place without a room.
+
+    An imported list announces its sections, whereas any other denied request may never take place.
+    """
+    denials = [booking for booking in bookings if _is_imported_denial(booking) and not booking.dismissed_seq]
+    if not denials:
+        return {}
+    trace = DenialTrace.around(history, denials)
+    superseded = trace.superseded_meetings()
+    announced = {}
+    for denial in denials:
+        attempt = _last_attempt_by_hand(trace, denial)
+        if attempt.row in trace.open_rows:
+            announced[denial.number] = Times.of(denial.hours) - superseded[attempt.row]
+    return announced
+
+
+def _is_imported_denial(booking: Booking) -> bool:
+    return booking.state == DENIED and bool(booking.requirements.origin)
+
+
+def _last_attempt_by_hand(trace: DenialTrace, denial: Booking) -> Booking:
+    """Follow the failed attempts to find a section a room. Each replaces the denial, but students see none of them."""
+    attempt = denial
+    while (later := trace.replacements.get(attempt.number)) and later.number > attempt.number:
+        if later.state != DENIED or _is_imported_denial(later):
+            break
+        attempt = later
+    return attempt
+
+
 def _all_names(booking: Booking) -> Iterator[str]:
     for version in map(booking.at, (booking.number, *booking.revision_seqs)):
-        yield from _section_names(version)
+        yield from section_names(version)
         yield from program_names(version.program, version.requirements)
 
 
@@ -84,23 +117,26 @@ def is_short_booking(booking: Booking) -> bool:
 def _bookings_named(history: RequestHistory, terms: Iterable[str], names: set[str]) -> list[Booking]:
     matches: list[Booking] = []
     for term in terms if names else ():
-        matches += history.search(lambda booking: not names.isdisjoint(_section_names(booking)), term)
-    # A requester can give a booking any name.
-    return [booking for booking in matches if not booking.owner and _is_in_timetable(booking)]
+        for booking in history.candidates_by_name(term, names):
+            # A requester can give a booking any name.
+            if not booking.owner and not names.isdisjoint(section_names(booking)):
+                matches.append(booking)
+    return _in_timetable(history, matches)
 
 
-def _is_in_timetable(booking: Booking) -> bool:
-    return booking.state in (CONFIRMED, CLOSED) or bool(booking.past_placements)
-
-
-def _section_names(booking: Booking) -> set[str]:
-    return {section_name(booking.program, booking.requirements.group), *booking.requirements.further_names}
+def _in_timetable(history: RequestHistory, bookings: list[Booking]) -> list[Booking]:
+    denials = announced_denials(history, bookings)
+    return [
+        booking
+        for booking in bookings
+        if booking.state in (CONFIRMED, CLOSED) or booking.past_placements or booking.number in denials
+    ]
 
 
 def _course_names(booking: Booking) -> set[str]:
     if not booking.requirements.group:
-        return _section_names(booking)
-    return program_names(booking.program, booking.requirements) - _section_names(booking)
+        return set(section_names(booking))
+    return program_names(booking.program, booking.requirements).difference(section_names(booking))
 
 
 def make_up_numbers(history: RequestHistory, classes: Iterable[Booking]) -> set[int]:
@@ -119,7 +155,7 @@ def _is_make_up_for(request: Booking, booking: Booking) -> bool:
         return False
     # A make-up class still takes place if the class has since got another name or lecturer.
     for version in (booking, booking.at(request.number)):
-        names = map(normalize_name, (version.full_name, *_section_names(version)))
+        names = map(normalize_name, (version.full_name, *section_names(version)))
         if request.owner in version.requirements.accounts and normalize_name(request.name) in names:
             return True
     return False

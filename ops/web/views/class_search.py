@@ -5,24 +5,26 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from datetime import date, timedelta
+from functools import partial
 from typing import Final, NamedTuple
 
-from ops.services.calendars.class_bookings import make_up_numbers
+from ops.services.calendars.class_bookings import announced_denials, make_up_numbers
 from ops.text.dates import date_in_words, meetings_in_words
 from ops.text.meeting_times import time_range_in_words
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.web.views.links import request_url, url_with_query
 from ops.web.views.schedule_blocks import Audience
 from ops.web.views.schedule_context import ScheduleContext
+from ops.web.views.versioned_cache import VersionedCache
 from ops.web.views.word_search import matches_all_words
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.name_matching import name_sort_key, search_key
 from projections.rooms.domain.periods import Times
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import CLOSED, CONFIRMED, DENIED, HELD, RELEASED, RequestHistory
+from projections.rooms.history.store import CLOSED, CONFIRMED, DENIED, HELD, RequestHistory
 from projections.rooms.queries.dated_schedule import MOVED
-from projections.rooms.queries.pending_decisions import open_denials
+from projections.rooms.queries.pending_decisions import open_denials_among
 from projections.rooms.queries.years import is_year
 
 CLASSES_MAX: Final = 30
@@ -40,7 +42,8 @@ class MeetingLine(NamedTuple):
 class FoundClass(NamedTuple):
     """A booking or a section without a room. `url` is empty if the audience has no page for it.
 
-    `has_phrase` is true if it contains the searched text as typed, and not only each of its words.
+    `has_phrase` is true if it contains the searched text as typed, and not only each of its words. `sections` are
+    the names that select it in a student's timetable, the one that the text matches first.
     """
 
     name: str
@@ -49,9 +52,12 @@ class FoundClass(NamedTuple):
     lines: Sequence[MeetingLine]
     day: date | None = None
     has_phrase: bool = False
+    sections: Sequence[str] = ()
 
 
-def find_classes(history: RequestHistory, context: ScheduleContext, text: str) -> tuple[list[FoundClass], int]:
+def find_classes(
+    history: RequestHistory, context: ScheduleContext, text: str, cache: VersionedCache
+) -> tuple[list[FoundClass], int]:
     """Return the best matches, those that meet soonest first, and the number of further ones."""
     wanted = search_key(text)
     audience = context.builder.audience
@@ -67,16 +73,17 @@ def find_classes(history: RequestHistory, context: ScheduleContext, text: str) -
 
     bookings = []
     for term in _searched_terms(history, context):
-        matches = history.search(is_match, term, (CONFIRMED, CLOSED, HELD, DENIED, RELEASED))
-        visible = _visible_bookings(history, term, list(matches), audience)
+        matches = list(filter(is_match, reversed(history.candidates_by_text(term, text))))
+        visible = _visible_bookings(history, matches, audience)
         # A make-up class has only the name of its class, so a search for the title would miss it.
         numbers = make_up_numbers(history, visible) - {booking.number for booking in visible}
         make_ups = [history.booking_by_number(number) for number in sorted(numbers)]
-        bookings += visible + _visible_bookings(history, term, make_ups, audience)
+        bookings += visible + _visible_bookings(history, make_ups, audience)
     bookings.sort(key=relevance)
     classes = []
     for booking in bookings[:CLASSES_MAX]:
-        found = _describe_class(context, booking)._replace(has_phrase=has_phrase(booking))
+        found = cache.get(("class", context.cache_key, booking.number), partial(_describe_class, context, booking))
+        found = found._replace(has_phrase=has_phrase(booking), sections=_sections_to_add(booking, text))
         # A booking whose meetings were all cancelled matters only while people may still go to one.
         if not booking.is_restorable or (found.day is not None and found.day >= context.today):
             classes.append(found)
@@ -84,6 +91,13 @@ def find_classes(history: RequestHistory, context: ScheduleContext, text: str) -
         key=lambda found: (search_key(found.name) != wanted, not found.has_phrase, _days_until(found, context.today))
     )
     return classes, max(len(bookings) - CLASSES_MAX, 0)
+
+
+def _sections_to_add(booking: Booking, text: str) -> list[str]:
+    """Put the cross-listed name that was searched first: the student's lab may have only that name."""
+    if booking.owner:
+        return []
+    return sorted(booking.names, key=lambda name: search_key(text) not in search_key(name))
 
 
 def _days_until(found: FoundClass, today: date) -> float:
@@ -113,19 +127,19 @@ def _searched_texts(booking: Booking, audience: Audience) -> Iterator[str]:
         yield from (text for _, text in audience.reader.details_of(booking))
 
 
-def _visible_bookings(history: RequestHistory, term: str, bookings: list[Booking], audience: Audience) -> list[Booking]:
+def _visible_bookings(history: RequestHistory, bookings: list[Booking], audience: Audience) -> list[Booking]:
     """Drop the denials that need no room any more, and the proposals and denials that the audience may not see."""
-    has_denials = any(booking.state == DENIED for booking in bookings)
-    open_rows = set(open_denials(history, term)) if has_denials else set()
+    denials = [booking for booking in bookings if booking.state == DENIED]
+    if audience.is_public:
+        visible_denials = set(announced_denials(history, denials))
+    else:
+        visible_denials = {history.booking(row).number for row in open_denials_among(history, denials)}
     visible = []
     for booking in bookings:
-        if booking.state == DENIED:
-            # An imported list announces its courses, whereas any other denied request may never take place.
-            is_visible = booking.row in open_rows and (booking.origin is not None or not audience.is_public)
-        elif booking.state == RELEASED:
-            is_visible = False
+        if booking.state == HELD:
+            is_visible = not audience.is_public or _is_own(booking, audience)
         else:
-            is_visible = booking.state != HELD or not audience.is_public or _is_own(booking, audience)
+            is_visible = booking.state in (CONFIRMED, CLOSED) or booking.number in visible_denials
         if is_visible:
             visible.append(booking)
     return visible
@@ -203,7 +217,7 @@ def _class_url(context: ScheduleContext, booking: Booking) -> str:
     audience = context.builder.audience
     if not audience.is_public or _is_own(booking, audience):
         return request_url(booking.number)
-    if booking.owner or booking.state == DENIED:
+    if booking.owner:
         return ""
     subject = {"programa" if booking.name == booking.program else "grupo": booking.name}
     term = context.term_parameter if booking.term.name == context.term else ""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
 from datetime import date
 from functools import lru_cache
 from typing import Final
@@ -78,10 +79,15 @@ def undo_url(seq: int, panel_url: str = "") -> str:
     return url_with_query(f"/registro/{seq}/deshacer", {"volver": panel_url})
 
 
-def url_with_query(path: str, fields: dict[str, str]) -> str:
-    """Return a URL whose query has the fields that are not empty."""
-    query = "&".join([f"{name}={_url_quote(value)}" for name, value in fields.items() if value])
-    return f"{path}?{query}" if query else path
+def url_with_query(path: str, fields: Mapping[str, str | Sequence[str]]) -> str:
+    """Return a URL whose query has the fields that are not empty. A field with several values is repeated."""
+    pairs = []
+    for name, value in fields.items():
+        if not isinstance(value, str):
+            pairs += [f"{name}={_url_quote(each)}" for each in value or ()]
+        elif value:
+            pairs.append(f"{name}={_url_quote(value)}")
+    return f"{path}?{'&'.join(pairs)}" if pairs else path
 
 
 def format_time_input(minutes: int) -> str:

@@ -136,7 +136,7 @@ class RoomMapBuilder:
         # The last argument of each is the newest event, after which the result may differ.
         self._cached_room_map = lru_cache(_CACHED_TERMS_MAX)(self._build_room_map)
         self._cached_grid_extent = lru_cache(_CACHED_TERMS_MAX)(
-            lambda term, _newest: timetable_extent(follower.history, term)
+            lambda term, with_held, _newest: timetable_extent(follower.history, term, with_held=with_held)
         )
         self._cached_availability = lru_cache(_CACHED_MAX)(
             lambda term, _newest: Availability.of(follower.history, term)
@@ -252,9 +252,9 @@ class RoomMapBuilder:
         is_open = term_history is not None and term_history.closed_seq is None
         return today_if_running(self.calendar(term), time_zone.today()) if is_open else None
 
-    def grid_extent(self, term: str) -> TimetableExtent | None:
+    def grid_extent(self, term: str, *, with_held: bool = True) -> TimetableExtent | None:
         """Return the extent of a grid that fits all of a term's meetings (see `timetable_extent`)."""
-        return self._cached_grid_extent(term, self._newest_seq(term))
+        return self._cached_grid_extent(term, with_held, self._newest_seq(term))
 
     def has_only_all_week_requests(self, term: str) -> bool:
         """Return whether a term has requests for the whole week, and no meeting times that a calendar could show."""

@@ -69,6 +69,10 @@ class Audience(NamedTuple):
         return not self.reader.is_staff
 
     @property
+    def is_visitor(self) -> bool:
+        return self.is_public and not self.owner
+
+    @property
     def owner(self) -> str:
         return self.reader.account if self.is_public else ""
 
@@ -85,6 +89,7 @@ class Block(NamedTuple):
     short_note  a shorter note, for narrow blocks
     details     further lines, as far as they fit
     lane        the block's column among `lanes` overlapping ones
+    rooms       where a class meets, in the week of a course, section or instructor
     """
 
     kind: str
@@ -100,6 +105,7 @@ class Block(NamedTuple):
     lanes: int = 1
     is_match: bool = False
     room_count: int = 1
+    rooms: str = ""
 
     @property
     def css_classes(self) -> str:
@@ -111,6 +117,11 @@ class Block(NamedTuple):
             return f"unavailable-time {position}"
         lane = f" lane-{self.lane} lanes-{self.lanes}" if self.lanes > 1 else ""
         return f"entry is-{self.kind} {position}{lane}{' is-match' if self.is_match else ''}"
+
+    @property
+    def is_class_time(self) -> bool:
+        """Whether students must be there. A booking for the whole day has no such time, and would hide every class."""
+        return self.kind in ("weekly", "single", "problem") and self.end - self.start < DAY_MINUTES
 
     @property
     def summary_text(self) -> str:
@@ -147,6 +158,10 @@ class BlockBuilder:
 
     def visible_meetings(self, meetings: Iterable[ScheduledMeeting]) -> list[ScheduledMeeting]:
         return [meeting for meeting in meetings if not self._is_hidden(meeting)]
+
+    def drawn_meetings(self, room_day: RoomDay) -> Sequence[ScheduledMeeting]:
+        """Return the meetings that get a block. Requesters also see the times of other people's requests."""
+        return self.visible_meetings(room_day.meetings) if self.audience.is_visitor else room_day.meetings
 
     def _is_hidden(self, meeting: ScheduledMeeting) -> bool:
         return meeting.is_held and self.audience.is_public and not self.audience.owns(meeting)
@@ -206,7 +221,7 @@ class BlockBuilder:
         # A problem in any of the rooms must stay visible.
         block = next((block for block in blocks if block.note), blocks[0])
         rooms = [part.room.id for part in current if part.room]
-        block = block._replace(room_count=len(current))
+        block = block._replace(room_count=len(current), rooms=", ".join(rooms))
         former_rooms = []
         new_rooms = set[str]()
         for part in parts:
@@ -219,7 +234,7 @@ class BlockBuilder:
             block = block._replace(note=note)
             if new_rooms.issuperset(rooms):  # the note already names them all
                 return block
-        return block._replace(details=[", ".join(rooms), *block.details]) if rooms else block
+        return block._replace(details=[block.rooms, *block.details]) if rooms else block
 
     def build_meeting_block(
         self, meeting: ScheduledMeeting, row_room: Room | None = None, rivals: Sequence[str] = ()

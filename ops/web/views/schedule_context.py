@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Hashable, Sequence
 from datetime import date, timedelta
 from typing import NamedTuple
 
@@ -58,6 +58,17 @@ class ScheduleContext(NamedTuple):
     def term_covers_today(self) -> bool:
         return self.calendar is None or self.today in self.calendar
 
+    @property
+    def cache_key(self) -> Hashable:
+        """What distinguishes the contexts of one audience at one moment."""
+        return self.day, self.term, self.term_parameter, self.builder.links_name_dates, self.builder.translate.language
+
+    def week_of(self, day: date) -> tuple[date, ...]:
+        """Return the dates of the week that contains a day."""
+        first_weekday = 0 if self.calendar is None else self.calendar.week_one_start.weekday()
+        first = day - timedelta((day.weekday() - first_weekday) % 7)
+        return tuple(first + timedelta(offset) for offset in range(7))
+
     def builder_on(self, day: date, room: str = "") -> BlockBuilder:
         return self.terms.builder_on(day, self.term, room)
 
@@ -65,7 +76,7 @@ class ScheduleContext(NamedTuple):
         """Return whether a term or year that the reader may see contains a date."""
         return self.builder_on(day).schedule.covers(day)
 
-    def url(self, path: str, day: date | None = None, **fields: str) -> str:
+    def url(self, path: str, day: date | None = None, **fields: str | Sequence[str]) -> str:
         """Return a URL for `day`, or for the page's date. That is named only if the reader chose a term or date."""
         # Without a date, /aulas shows the map of a term that has one.
         if day is None and (self.builder.links_name_dates or self.has_map):
@@ -125,7 +136,8 @@ def schedule_context(
             day = _next_weekday(day, weekday, calendar)
     builder = terms.builder_on(day, term)
     is_term_needed = term == chosen_term and not term == terms.implied_by(day) == terms.default_term
-    extent = _fit_to_opening_hours(grid_extent_for(map_builder.grid_extent(term)), builder.limits)
+    meetings_extent = map_builder.grid_extent(term, with_held=not audience.is_visitor)
+    extent = _fit_to_opening_hours(grid_extent_for(meetings_extent), builder.limits)
     has_map = not audience.is_public and map_builder.has_only_all_week_requests(term)
     return ScheduleContext(day, term, terms, builder, extent, term if is_term_needed else "", has_map)
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from datetime import date, timedelta
 from functools import cache, cached_property, lru_cache, partial
 from itertools import chain, pairwise
@@ -140,13 +140,21 @@ class DatedSchedule:
             closures += (closure for closure in term.closures_of(mask, day) if term.was_open_at(day, closure.start))
         return RoomDay(sorted(meetings, key=_time_sort_key), closures)
 
-    def meetings_of_requests(self, requests: Iterable[int], day: date) -> list[ScheduledMeeting]:
-        """Return the meetings of the requests with these numbers, one for each room."""
+    def meetings_of_requests(
+        self, requests: Iterable[int], day: date, denials: Mapping[int, Times] | None = None
+    ) -> list[ScheduledMeeting]:
+        """Return the meetings of the requests with these numbers, one for each room.
+
+        `denials` has, by number, the times at which denied requests among them take place without a room.
+        """
         terms = {term.name: term for term in self._terms_on(day)}
         meetings: list[ScheduledMeeting] = []
         for booking in map(self._history.booking_by_number, requests):
             if term := terms.get(booking.term.name):
-                planned_meetings = term.meetings_of(booking.at(term.seq), day)
+                if denials and booking.number in denials:
+                    planned_meetings = term.meetings_without_room(booking, denials[booking.number], day)
+                else:
+                    planned_meetings = term.meetings_of(booking.at(term.seq), day)
                 meetings += (meeting for meeting in planned_meetings if term.was_open_at(day, meeting.start))
         return sorted(meetings, key=_time_sort_key)
 
@@ -216,12 +224,12 @@ class _TermSchedule:
     def unplaced_meetings(self, day: date) -> Iterator[ScheduledMeeting]:
         for booking in self._history.revised_bookings(self.name, self.seq):
             if not booking.ended_seq:
-                yield from self._unplaced_meetings_of(booking, day)
+                yield from self.meetings_without_room(booking, booking.unplaced_times, day)
 
     def meetings_of(self, booking: Booking, day: date) -> Iterator[ScheduledMeeting]:
         yield from (self._build_meeting(booking, day, *slot) for slot in booking.meetings_on(day))
         if booking.revision_seqs and not booking.ended_seq:
-            yield from self._unplaced_meetings_of(booking, day)
+            yield from self.meetings_without_room(booking, booking.unplaced_times, day)
             yield from self._former_meetings(booking, day)
 
     def _build_meeting(self, booking: Booking, day: date, room: int | None, start: int, end: int) -> ScheduledMeeting:
@@ -238,8 +246,8 @@ class _TermSchedule:
             owner=booking.owner,
         )
 
-    def _unplaced_meetings_of(self, booking: Booking, day: date) -> Iterator[ScheduledMeeting]:
-        for start, end in times_on(booking.unplaced_times, booking.hours, self._calendar, day):
+    def meetings_without_room(self, booking: Booking, times: Times, day: date) -> Iterator[ScheduledMeeting]:
+        for start, end in times_on(times, booking.hours, self._calendar, day):
             yield self._build_meeting(booking, day, None, start, end)
 
     def _former_meetings(self, booking: Booking, day: date) -> Iterator[ScheduledMeeting]:

@@ -1,4 +1,4 @@
-"""One week of a room, course, section or instructor with its real dates."""
+"""One week of a room, course, instructor or some sections, with its real dates."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from datetime import date, timedelta
 from functools import partial
+from itertools import chain
 from typing import Final, NamedTuple
 
 from starlette.exceptions import HTTPException
@@ -16,18 +17,21 @@ from ops.services.timetable import closure_notes
 from ops.text.dates import date_in_words, date_range_in_words
 from ops.web.rooms.pages.schedules.search import render_search_page
 from ops.web.server import render_template, translations_for
-from ops.web.views.class_meetings import ClassMeetings
-from ops.web.views.links import INSTRUCTOR, PROGRAM, ROOM, SECTION, url_with_query
+from ops.web.views.class_week import ClassWeek, SubjectWeek
+from ops.web.views.links import INSTRUCTOR, PROGRAM, ROOM, SECTION, absolute_url, url_with_query
 from ops.web.views.room_map import RoomMapBuilder
 from ops.web.views.schedule_blocks import (
     SYMBOLS,
     Audience,
     Block,
+    BlockBuilder,
     current_time_css_classes,
     displayed_hour_range,
     position_css_classes,
 )
 from ops.web.views.schedule_context import ScheduleContext, schedule_context
+from ops.web.views.timetable_address import requested_subject
+from ops.web.views.versioned_cache import NO_CACHE, VersionedCache
 from projections.rooms.domain.catalog import Room
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_schedule import RoomDay
@@ -56,85 +60,93 @@ def render_week_page(
     map_builder: RoomMapBuilder,
     audience: Audience,
     corrections_for: Callable[[str, str], Sequence[str]] = lambda _term, _room: (),
+    cache: VersionedCache = NO_CACHE,
 ) -> Response:
     """Render the week that the query string selects, or the search page if it selects none.
 
     `corrections_for` returns the corrections that the viewer may apply to a room in a term.
     """
     translate = translations_for(request)
-    params = request.query_params
     kinds = (ROOM, PROGRAM, SECTION) if audience.is_public else (ROOM, PROGRAM, SECTION, INSTRUCTOR)
-    kind = next((kind for kind in kinds if params.get(kind)), None)
-    if kind is None:
-        return render_search_page(request, history, map_builder, audience)
-    context = schedule_context(request, history, map_builder, audience)
-    name = params[kind]
-    subject = None if kind == ROOM else ClassMeetings(context.terms, kind, name, _week_dates(context, context.day))
-    default_day = context.terms.default_day
-    if subject is not None:
-        default_day = subject.default_day(_week_dates(context, context.today))
-        if not context.builder.links_name_dates and default_day != context.day:
-            context = schedule_context(request, history, map_builder, audience, default_day=default_day)
-    week = _week_dates(context, context.day)
-    term = context.term
-    if subject is None:
+    if (subject := requested_subject(request, kinds)) is None:
+        return render_search_page(request, history, map_builder, audience, cache)
+    kind, names = subject
+    name = names[0] if len(names) == 1 else ""
+    context_on = partial(schedule_context, request, history, map_builder, audience, None)
+    context = context_on(None)
+    timetable = names if kind == SECTION and audience.is_visitor else ()
+    status = 200
+    if kind == ROOM:
+        classes = None
         room = _require_room(context, name)
+        term = context.term
         if not context.terms.builder(term).find_room(name):  # the links would lead to a term without the room
             term = context.builder_on(context.day, name).schedule.term
-        days = {day: _room_day(context, name, day) for day in week}
-        nearest_meeting = None
+        room_days = {day: _room_day(context, name, day) for day in context.week_of(context.day)}
+        hours, columns = _build_room_columns(context, room, room_days)
     else:
+        classes = ClassWeek(context, context_on, kind, names, cache)
+        if not any(each.exists for each in classes.subjects):
+            # A student must still be able to remove these sections from their timetable.
+            if not timetable:
+                raise HTTPException(404, translate("week.none_such", name=", ".join(names)))
+            status = 404
+        context = classes.context
         room = None
-        days = {day: RoomDay(subject.meetings_on(context.schedule, day), ()) for day in week}
-        nearest_meeting = _meeting_outside_week(context, subject, days)
-
-    times = [(meeting.start, meeting.end) for room_day in days.values() for meeting in room_day.meetings]
-    hours = displayed_hour_range(context.extent.start, context.extent.end, times)
-    columns = [
-        _build_day_column(context, room, day, room_day, hours)
-        for day, room_day in days.items()
-        if day.weekday() < context.extent.days or room_day.meetings or day == context.day != context.today
-    ]
+        term = context.term
+        room_days = {}
+        hours, columns = _build_class_columns(classes)
+    week = context.week_of(context.day)
+    calendar_url = url_with_query(
+        f"{audience.week_path}.ics", {"periodo": context.term_parameter and term, kind: names}
+    )
     return render_template(
         request,
         "rooms/dated_week.html",
+        status,
         audience=audience,
         context=context,
         term=term,
         kind=kind,
         name=name,
         room=room,
-        subject={kind: name},
+        subject={kind: names},
+        classes=classes if kind == SECTION else None,
+        timetable=timetable,
+        url_without=partial(_url_without_sections, context, names),
+        calendar_url=calendar_url if status == 200 else "",
+        feed_url=absolute_url(request, calendar_url),
         dates=context.with_year(date_range_in_words(columns[0].day, columns[-1].day, translate)),
         week=week,
         columns=columns,
-        is_list=any(_needs_list_layout(block) for column in columns for block in column.blocks),
+        is_list=bool(timetable) or _needs_list_layout(columns),
         hours=hours,
         now_on=partial(current_time_css_classes, context.builder.now, hours=hours),
         position=position_css_classes,
         symbols=SYMBOLS,
-        closures=() if audience.is_public else _week_closure_notes(history, context, days),
+        closures=() if audience.is_public else _week_closure_notes(history, context, room_days),
         corrections=corrections_for(term, name) if room else (),
         previous=context.day - timedelta(weeks=1),
         following=context.day + timedelta(weeks=1),
-        nearest_day=nearest_meeting or nearest_day(context.calendar, context.day),
-        home=_home_link(context, {kind: name}, default_day),
+        nearest_day=(classes and classes.nearest_day) or nearest_day(context.calendar, context.day),
+        home=_home_link(context, {kind: names}, classes.default_day if classes else context.terms.default_day),
         in_words=partial(date_in_words, translate=translate, weekday=True),
     )
 
 
-def _needs_list_layout(block: Block) -> bool:
-    """The grid sizes a block by its duration, which would cut off a list of rooms."""
-    return block.lanes > LANES_MAX or block.room_count > 1
+def _needs_list_layout(columns: Sequence[DayColumn]) -> bool:
+    """The grid sizes a block by its duration, which would cut off a list of rooms. Students always get the list."""
+    return any(block.lanes > LANES_MAX or block.room_count > 1 for column in columns for block in column.blocks)
 
 
-def _week_dates(context: ScheduleContext, day: date) -> tuple[date, ...]:
-    first_weekday = 0 if context.calendar is None else context.calendar.week_one_start.weekday()
-    first = day - timedelta((day.weekday() - first_weekday) % 7)
-    return tuple(first + timedelta(offset) for offset in range(7))
+def _url_without_sections(context: ScheduleContext, names: Sequence[str], removed: Sequence[SubjectWeek]) -> str:
+    audience = context.builder.audience
+    removed_names = {subject.name for subject in removed}
+    remaining = [name for name in names if name not in removed_names]
+    return context.url(audience.week_path, None, grupo=remaining) if remaining else audience.day_path
 
 
-def _home_link(context: ScheduleContext, subject: dict[str, str], default_day: date) -> HomeLink:
+def _home_link(context: ScheduleContext, subject: Mapping[str, Sequence[str]], default_day: date) -> HomeLink:
     """Link to the subject alone, an address that follows the calendar, and name the week that it shows now."""
     translate, path = context.builder.translate, context.builder.audience.week_path
     # Without the chosen term, the page would leave it for one that overlaps it or has no dates.
@@ -142,7 +154,7 @@ def _home_link(context: ScheduleContext, subject: dict[str, str], default_day: d
     if context.term_parameter and (context.term_covers_today or default_calendar is None):
         return HomeLink(translate("schedule.this_week"), context.url(path, context.today, **subject))
     url = url_with_query(path, subject)
-    if default_day in _week_dates(context, context.today):
+    if default_day in context.week_of(context.today):
         return HomeLink(translate("schedule.this_week"), url)
     return HomeLink(translate("schedule.upcoming" if default_day > context.today else "schedule.end_of_term"), url)
 
@@ -160,17 +172,6 @@ def _room_day(context: ScheduleContext, name: str, day: date) -> RoomDay:
     return RoomDay((), ()) if room is None else builder.schedule.room_day(room, day)
 
 
-def _meeting_outside_week(
-    context: ScheduleContext, subject: ClassMeetings, days: Mapping[date, RoomDay]
-) -> date | None:
-    """Return the date of the nearest meeting if the week has none. Raises a 404 if the subject never meets."""
-    if any(context.builder.visible_meetings(room_day.meetings) for room_day in days.values()):
-        return None
-    if (nearest_meeting := subject.nearest_day(context.day)) is None:
-        raise HTTPException(404, context.builder.translate("week.none_such", name=subject.name))
-    return nearest_meeting
-
-
 def _week_closure_notes(history: RequestHistory, context: ScheduleContext, days: dict[date, RoomDay]) -> Sequence[str]:
     rooms_by_term = defaultdict[str, set[str]](set)
     for room_day in days.values():
@@ -182,17 +183,39 @@ def _week_closure_notes(history: RequestHistory, context: ScheduleContext, days:
     return notes
 
 
-def _build_day_column(
-    context: ScheduleContext, room: Room | None, day: date, room_day: RoomDay, hours: range
-) -> DayColumn:
-    builder = context.builder_on(day, room.id if room else "")
+def _build_room_columns(
+    context: ScheduleContext, room: Room, room_days: Mapping[date, RoomDay]
+) -> tuple[range, list[DayColumn]]:
+    """Return the displayed hours and days of a room's week."""
+    meetings = {day: context.builder.drawn_meetings(room_day) for day, room_day in room_days.items()}
+    times = [(meeting.start, meeting.end) for meeting in chain(*meetings.values())]
+    hours = displayed_hour_range(context.extent.start, context.extent.end, times)
+    columns = []
+    for day, room_day in room_days.items():
+        if meetings[day] or _is_always_shown(context, day):
+            builder = context.builder_on(day, room.id)
+            blocks = builder.build_room_day_blocks(room, day, room_day, hours) if builder.find_room(room.id) else []
+            columns.append(_build_day_column(builder, day, blocks))
+    return hours, columns
+
+
+def _build_class_columns(classes: ClassWeek) -> tuple[range, list[DayColumn]]:
+    context = classes.context
+    columns = []
+    for day in context.week_of(context.day):
+        if (blocks := classes.blocks_on(day)) or _is_always_shown(context, day):
+            columns.append(_build_day_column(context.builder_on(day), day, blocks))
+    times = [(block.start, block.end) for column in columns for block in column.blocks]
+    return displayed_hour_range(context.extent.start, context.extent.end, times), columns
+
+
+def _is_always_shown(context: ScheduleContext, day: date) -> bool:
+    """Return whether a day gets a column even without meetings: a usual teaching day, or the one that was chosen."""
+    return day.weekday() < context.extent.days or day == context.day != context.today
+
+
+def _build_day_column(builder: BlockBuilder, day: date, blocks: Sequence[Block]) -> DayColumn:
     calendar = builder.schedule.calendar
-    if room is None:
-        blocks = builder.build_course_day_blocks(room_day.meetings)
-    elif builder.find_room(room.id):
-        blocks = builder.build_room_day_blocks(room, day, room_day, hours)
-    else:
-        blocks = []
     note = ""
     if not builder.schedule.covers(day):
         note = builder.translate("schedule.not_in_term")

@@ -101,7 +101,7 @@ def render_day_page(
     pages = _paginate(rooms)
     number = min(parse_page_number(params.get("pagina", "")), len(pages))
     room_days = {room: schedule.room_day(room, day) for room in pages[number - 1]}
-    times = [(meeting.start, meeting.end) for room_day in room_days.values() for meeting in room_day.meetings]
+    times = [(each.start, each.end) for room_day in room_days.values() for each in builder.drawn_meetings(room_day)]
     hours = displayed_hour_range(
         context.extent.start, context.extent.end, [*times, *filter(None, [search.free_interval])]
     )

@@ -1,66 +1,95 @@
-"""The calendar file that the week of a room, course or section offers to visitors and requesters."""
+"""The calendar that the week of a room, a course or some sections offers to visitors and requesters."""
 
 from __future__ import annotations
 
-from typing import Final
+from collections.abc import Sequence
+from functools import partial
+from hashlib import sha256
+from typing import Final, NamedTuple
 
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
-from ops.config import time_zone
-from ops.services.calendars.calendar_sections import (
-    PROGRAM,
-    ROOM,
-    SECTION,
-    CalendarSection,
-    ChangeStamp,
-    select_subject_sections,
-    terms_shown_in_feeds,
-)
+from ops.config.time_zone import zone_name
+from ops.services.calendars.calendar_events import CalendarEvent
+from ops.services.calendars.calendar_sections import PROGRAM, ROOM, SECTION, terms_shown_in_feeds
 from ops.services.calendars.class_bookings import was_ever_published
-from ops.web.server import translations_for
+from ops.services.calendars.public_events import select_public_events
+from ops.web.conditional_requests import matches_etag, revalidation_headers
+from ops.web.server import get_site_context, translations_for
 from ops.web.views import links
 from ops.web.views.booking_limits import terms_being_prepared
 from ops.web.views.downloads import attachment_response
-from ops.web.views.feed_cache import MEDIA_TYPE
+from ops.web.views.feed_cache import MEDIA_TYPE, calendar_title
 from ops.web.views.room_map import RoomMapBuilder
 from ops.web.views.schedule_blocks import Audience
 from ops.web.views.schedule_context import requested_day, requested_term
-from projections.rooms.domain.origin import short_digest
+from ops.web.views.timetable_address import requested_subject
+from ops.web.views.versioned_cache import NO_CACHE, VersionedCache
 from projections.rooms.history.store import RequestHistory
 
 _KINDS: Final = {links.ROOM: ROOM, links.PROGRAM: PROGRAM, links.SECTION: SECTION}
+_EVENT_BYTES: Final = 400
+"""The estimated size of an event in memory."""
+
+
+class _CalendarPart(NamedTuple):
+    """The events of one room, course or section, and their digest."""
+
+    is_known: bool
+    events: Sequence[CalendarEvent]
+    digest: str
+
+    def size_in_bytes(self) -> int:
+        return _EVENT_BYTES * (1 + len(self.events))
 
 
 def render_calendar_file(
-    request: Request, history: RequestHistory, map_builder: RoomMapBuilder, _audience: Audience
+    request: Request,
+    history: RequestHistory,
+    map_builder: RoomMapBuilder,
+    _audience: Audience,
+    cache: VersionedCache = NO_CACHE,
 ) -> Response:
-    """Return the meetings of the week's subject in the chosen term, or else in all terms that feeds show.
+    """Return the meetings of the week's subjects in the chosen term, or else in all terms that feeds show.
 
-    Raises a 404 if there is no such subject.
+    Raises a 404 if none of the subjects exists.
     """
-    from ops.services.calendars.calendar_files import render_feed_calendar  # slow to import
+    from ops.services.calendars.calendar_files import render_subscription  # slow to import
 
-    parameter = next((parameter for parameter in _KINDS if request.query_params.get(parameter)), None)
-    if parameter is None:
+    if (subject := requested_subject(request, _KINDS)) is None:
         raise HTTPException(404)
-    kind = _KINDS[parameter]
-    name = request.query_params[parameter]
+    parameter, names = subject
     chosen_term = _chosen_term(request, history, map_builder)
+    parts = []
+    for name in names:
+        build_part = partial(_build_part, history, chosen_term, _KINDS[parameter], name)
+        parts.append(cache.get(("calendar", chosen_term, parameter, name), build_part, _CalendarPart.size_in_bytes))
+    if not any(part.is_known for part in parts):
+        raise HTTPException(404, translations_for(request)("week.none_such", name=", ".join(names)))
+
+    suffix = f" {chosen_term}" if chosen_term else ""
+    title = calendar_title(get_site_context(request).university, ", ".join(names) + suffix)
+    digest = sha256(repr((zone_name(), title, [part.digest for part in parts])).encode()).hexdigest()
+    headers = revalidation_headers(f'"{digest[:32]}"')
+    if matches_etag(request, headers["ETag"]):
+        return Response(None, 304, headers)
+    # Cross-listed sections share all their events, and the sections of a course share its exams.
+    events = dict.fromkeys(event for part in parts for event in part.events)
+    file_name = names[0] if len(names) == 1 else "horario"
+    response = attachment_response(f"{file_name}{suffix}.ics", render_subscription(events, title), MEDIA_TYPE)
+    response.headers.update(headers)
+    return response
+
+
+def _build_part(history: RequestHistory, chosen_term: str | None, kind: str, name: str) -> _CalendarPart:
     terms = [chosen_term] if chosen_term else terms_shown_in_feeds(history)
-    selections = select_subject_sections(history, terms, kind, name)
-    is_empty = not any(selection.sections or selection.rooms for selection in selections)
+    events = select_public_events(history, terms, kind, name)
     # A subscription must outlast a term without the class, but a mistyped name gets an error.
-    if is_empty and (chosen_term or not _is_known(history, kind, name)):
-        raise HTTPException(404, translations_for(request)("week.none_such", name=name))
-    stamp = ChangeStamp(len(history.directory.earlier_time_zones), int(time_zone.now().timestamp()) * 1_000_000)
-    public_selections = []
-    for term, selection in zip(terms, selections, strict=True):
-        sections = tuple(_without_history(section, term, stamp) for section in selection.sections)
-        public_selections.append(selection._replace(sections=sections))
-    title = f"{name} {chosen_term}" if chosen_term else name
-    return attachment_response(f"{title}.ics", render_feed_calendar(public_selections, title), MEDIA_TYPE)
+    is_known = events is not None or (not chosen_term and _was_ever_shown(history, kind, name))
+    events = events or []
+    return _CalendarPart(is_known, events, sha256(repr(events).encode()).hexdigest())
 
 
 def _chosen_term(request: Request, history: RequestHistory, map_builder: RoomMapBuilder) -> str | None:
@@ -74,16 +103,8 @@ def _chosen_term(request: Request, history: RequestHistory, map_builder: RoomMap
     return term
 
 
-def _is_known(history: RequestHistory, kind: str, name: str) -> bool:
+def _was_ever_shown(history: RequestHistory, kind: str, name: str) -> bool:
     if kind != ROOM:
         return was_ever_published(history, name)
     published_terms = filter(history.is_published, history.terms)
     return any(history.terms[term].position_of(name) is not None for term in published_terms)
-
-
-def _without_history(section: CalendarSection, term: str, stamp: ChangeStamp) -> CalendarSection:
-    """Hide a section's transaction id and changes. Its new id is as stable, so a later file updates the same events."""
-    first = section.versions[0]
-    rooms = [room for room, _ in first.placements]
-    section_id = f"{short_digest(f'{term} {first.summary}')}-{short_digest(f'{list(first.hours)} {rooms}')}"
-    return CalendarSection(section_id, (section.versions[-1]._replace(stamp=stamp),), stamp)

@@ -8,12 +8,14 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import Callable, Hashable, Sequence
+from functools import partial
+from mimetypes import guess_type
 from pathlib import Path
 from typing import Final
 
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
-from starlette.responses import FileResponse, Response
+from starlette.responses import Response
 
 from ops.config import time_zone
 from ops.web import server
@@ -25,8 +27,10 @@ from ops.web.rooms.pages.schedules.public_calendar import render_calendar_file
 from ops.web.rooms.pages.schedules.search import render_search_page
 from ops.web.routes import Access, PageRoute
 from ops.web.sessions import preferred_language, set_language_cookie
+from ops.web.views.links import SECTION, absolute_url
 from ops.web.views.room_map import RoomMapBuilder
 from ops.web.views.schedule_blocks import Audience
+from ops.web.views.versioned_cache import VersionedCache
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.visibility import VISITOR
 
@@ -37,86 +41,106 @@ _ROOMS_STATIC: Final = Path(__file__).parents[2] / "static"
 _FILES: Final = {
     "icon.svg": server.HERE / "static/icon.svg",
     "style.css": server.HERE / "static/style.css",
+    "rooms/copy.js": _ROOMS_STATIC / "copy.js",
     "rooms/schedule.css": _ROOMS_STATIC / "schedule.css",
     "rooms/schedule.js": _ROOMS_STATIC / "schedule.js",
+    "rooms/timetable.js": _ROOMS_STATIC / "timetable.js",
 }
 
 ScheduleView = Callable[[Request, RequestHistory, RoomMapBuilder, Audience], Response]
 
-PAGES_MAX: Final = 128
+PAGES_BYTES_MAX: Final = 32_000_000
+PARTS_BYTES_MAX: Final = 64_000_000
 WAITING_MAX: Final = 256
 
 
 def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[PageRoute]:
     """Return the routes of the public timetable."""
-    cache = ThrottledPageCache()
 
-    def build_cached_route(path: str, view: ScheduleView, *, is_feed: bool = False) -> PageRoute:
-        async def serve_cached_view(request: Request) -> Response:
-            if is_feed and (refusal := refusal_until_log_is_read(follower)) is not None:
-                return refusal
-            status = follower.freshness()
-            version = status.seq, status.is_live, follower.positions.failure, time_zone.now().strftime("%F %R")
-            key = path, request.scope["query_string"], preferred_language(request)
-            try:
-                return await cache.get(version, key, lambda: view(request, follower.history, map_builder, VISITORS))
-            except HTTPException as error:
-                return _error_page(request, error)
+    def data_version() -> Hashable:
+        return follower.history.seq, time_zone.now().replace(second=0, microsecond=0)
 
-        return PageRoute(path, serve_cached_view, Access.PUBLIC)
+    def page_version() -> Hashable:
+        return data_version(), follower.freshness().is_live, follower.positions.failure
+
+    parts = VersionedCache(data_version, PARTS_BYTES_MAX)
+    pages = VersionedCache(page_version, PAGES_BYTES_MAX)
+    throttle = RenderThrottle()
+    files = {name: _read_static_file(path) for name, path in _FILES.items()}
+
+    def build_page_route(path: str, view: ScheduleView, shared_sections_max: int = 0) -> PageRoute:
+        """Cache a whole page unless it has more sections, and so is one student's own."""
+
+        async def serve_page(request: Request) -> Response:
+            render = partial(view, request, follower.history, map_builder, VISITORS)
+            if len(request.query_params.getlist(SECTION)) <= shared_sections_max:
+                # A week names the absolute address of its calendar.
+                key = absolute_url(request, path), request.scope["query_string"], preferred_language(request)
+                page: Response | None = pages.find(key)
+                if page is not None:
+                    return page
+                # An earlier request in the queue may render it in the meantime.
+                render = partial(pages.get, key, render, lambda response: len(response.body))
+            return await render_or_refuse(request, render)
+
+        return PageRoute(path, serve_page, Access.PUBLIC)
+
+    async def serve_calendar(request: Request) -> Response:
+        render = partial(render_calendar_file, request, follower.history, map_builder, VISITORS, parts)
+        return refusal_until_log_is_read(follower) or await render_or_refuse(request, render)
+
+    async def render_or_refuse(request: Request, render: Callable[[], Response]) -> Response:
+        try:
+            return await throttle.run(render)
+        except HTTPException as error:
+            return _error_page(request, error)
 
     async def serve_static_or_404(request: Request) -> Response:
         folder, _, name = request.path_params["rest"].partition("/")
-        if folder == "static" and name in _FILES:
-            return FileResponse(_FILES[name], headers={"Cache-Control": "max-age=300"})
-        return _error_page(request, HTTPException(404))
+        if folder != "static" or name not in files:
+            return _error_page(request, HTTPException(404))
+        return files[name]
 
     return [
-        build_cached_route(VISITORS.day_path, render_day_page),
-        build_cached_route(f"{VISITORS.day_path}/", render_day_page),
-        build_cached_route(VISITORS.week_path, render_week_page),
-        build_cached_route(f"{VISITORS.week_path}.ics", render_calendar_file, is_feed=True),
-        build_cached_route(f"{PATH}/buscar", render_search_page),
+        build_page_route(VISITORS.day_path, render_day_page),
+        build_page_route(f"{VISITORS.day_path}/", render_day_page),
+        build_page_route(VISITORS.week_path, partial(render_week_page, cache=parts), shared_sections_max=1),
+        PageRoute(f"{VISITORS.week_path}.ics", serve_calendar, Access.PUBLIC),
+        build_page_route(f"{PATH}/buscar", partial(render_search_page, cache=parts)),
         PageRoute(f"{PATH}/idioma", set_language_cookie, Access.PUBLIC, methods=["POST"]),
         PageRoute(PATH + "/{rest:path}", serve_static_or_404, Access.PUBLIC),
     ]
+
+
+def _read_static_file(path: Path) -> Response:
+    return Response(path.read_bytes(), headers={"Cache-Control": "max-age=300"}, media_type=guess_type(path)[0])
 
 
 def _error_page(request: Request, error: HTTPException) -> Response:
     return server.render_error_page(request, error, "rooms/public_error.html", audience=VISITORS)
 
 
-class ThrottledPageCache:
-    """Reuse pages until their data changes, and render new ones in at most half of the event loop's time."""
+class RenderThrottle:
+    """Render visitors' pages in at most half of the event loop's time, so that staff are still served in a rush."""
 
     def __init__(self) -> None:
-        self._cached_pages: dict[tuple[Hashable, Hashable], Response] = {}
         self._render_lock = asyncio.Lock()
         self._waiting_count = 0
         self._next_render_s = 0.0
 
-    async def get(self, version: Hashable, key: Hashable, render: Callable[[], Response]) -> Response:
-        """Return the page `key` for this version of the data. Raises a 503 if too many requests are waiting."""
-        if (page := self._cached_pages.get((version, key))) is not None:
-            return page
+    async def run(self, render: Callable[[], Response]) -> Response:
+        """Render a page in its turn. Raises a 503 if too many requests are waiting."""
         if self._waiting_count >= WAITING_MAX:
             raise HTTPException(503)
         self._waiting_count += 1
         try:
             async with self._render_lock:
-                if (version, key) not in self._cached_pages:  # an earlier request in the queue may have rendered it
-                    self._cached_pages[version, key] = await self._render_throttled(render)
-                if len(self._cached_pages) > PAGES_MAX:
-                    del self._cached_pages[next(iter(self._cached_pages))]
-                return self._cached_pages[version, key]
+                await asyncio.sleep(max(self._next_render_s - time.monotonic(), 0))
+                start_s = time.monotonic()
+                try:
+                    return render()
+                finally:
+                    end_s = time.monotonic()
+                    self._next_render_s = end_s + (end_s - start_s)
         finally:
             self._waiting_count -= 1
-
-    async def _render_throttled(self, render: Callable[[], Response]) -> Response:
-        await asyncio.sleep(max(self._next_render_s - time.monotonic(), 0))
-        start_s = time.monotonic()
-        try:
-            return render()
-        finally:
-            end_s = time.monotonic()
-            self._next_render_s = end_s + (end_s - start_s)

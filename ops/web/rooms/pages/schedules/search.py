@@ -2,22 +2,28 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from functools import lru_cache, partial
 from typing import Final, NamedTuple
+from urllib.parse import quote_plus
 
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
 from es.name_validation import fold_for_search
 from ops.web.server import render_template
-from ops.web.views.class_search import find_classes
-from ops.web.views.links import BUILDING, INSTRUCTOR, PROGRAM, ROOM, SECTION
+from ops.web.views.class_search import FoundClass, find_classes
+from ops.web.views.links import BUILDING, INSTRUCTOR, PROGRAM, ROOM, SECTION, url_with_query
 from ops.web.views.room_map import RoomMapBuilder
 from ops.web.views.schedule_blocks import Audience
 from ops.web.views.schedule_context import ScheduleContext, schedule_context
+from ops.web.views.timetable_address import SECTIONS_MAX, requested_sections
+from ops.web.views.versioned_cache import NO_CACHE, VersionedCache
 from ops.web.views.word_search import matches_all_words
-from projections.rooms.domain.name_matching import name_sort_key, search_key
-from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.timetable import course_titles, instructor_requests, requests_by_section_name
+from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.name_matching import name_sort_key, search_key, search_words
+from projections.rooms.history.store import CLOSED, CONFIRMED, HELD, RequestHistory
+from projections.rooms.queries.timetable import instructor_names, section_names, titles_of_courses
 
 SCHEDULES_MAX: Final = 60
 TEXT_CHARS_MAX: Final = 200
@@ -31,60 +37,115 @@ class Subject(NamedTuple):
     title: str = ""
 
 
+class SearchResults(NamedTuple):
+    """What matches a text. If `redirect_url` is set, the text names one schedule, which is shown instead."""
+
+    redirect_url: str
+    classes: Sequence[FoundClass] = ()
+    omitted_classes: int = 0
+    schedules: Sequence[tuple[Subject, str]] = ()
+    omitted_schedules: int = 0
+
+
 def render_search_page(
-    request: Request, history: RequestHistory, map_builder: RoomMapBuilder, audience: Audience
+    request: Request,
+    history: RequestHistory,
+    map_builder: RoomMapBuilder,
+    audience: Audience,
+    cache: VersionedCache = NO_CACHE,
 ) -> Response:
     """List what matches the text in `q`, or all rooms if there is none.
 
     The whole name of a room, building or instructor leads straight to its schedule. So does any name in `de`.
+    A visitor can add each class to the timetable in `grupo`.
     """
     context = schedule_context(request, history, map_builder, audience)
     params = request.query_params
+    timetable = requested_sections(request) if audience.is_visitor else ()
     text = " ".join((params.get("q") or params.get("de", ""))[:TEXT_CHARS_MAX].split())
-    wanted = search_key(text)
-
-    def schedule_url(subject: Subject) -> str:
-        path = audience.day_path if subject.kind == BUILDING else audience.week_path
-        return context.url(path, None, **{subject.kind: subject.name})
-
-    subjects = _all_subjects(history, context) if text else _rooms(context)
-    found = [subject for subject in subjects if wanted in search_key(f"{subject.name} {subject.title}")]
-    classes, omitted = find_classes(history, context, text) if text else ([], 0)
-    matches = [subject for subject in found if search_key(subject.name) == wanted]
-    # Names such as `A-11` and `A1-1` differ only in what the search ignores.
-    exact = [subject for subject in matches if fold_for_search(subject.name) == fold_for_search(text)]
-    is_class_name = any(found_class.has_phrase for found_class in classes)
-    if (exact or len(matches) == 1) and ("de" in params or not is_class_name):
-        return RedirectResponse(schedule_url((exact or matches)[0]), 303)
-    found += [subject for subject in subjects if matches_all_words(text, (subject.name, subject.title))]
-    schedules = [subject for subject in dict.fromkeys(found) if subject.kind != SECTION]
+    wants_schedule = "de" in params
+    find_results = partial(_find_results, history, context, text, wants_schedule, cache)
+    results = cache.get(("search", context.cache_key, text, wants_schedule), find_results)
+    if results.redirect_url:
+        return RedirectResponse(results.redirect_url, 303)
+    # Without a date, the timetable's address follows the calendar.
+    timetable_url = url_with_query(audience.week_path, {"periodo": context.term_parameter, SECTION: timetable})
     return render_template(
         request,
         "rooms/search.html",
         audience=audience,
         context=context,
         search_text=text,
-        classes=classes,
-        omitted_classes=omitted,
-        schedules=[(subject, schedule_url(subject)) for subject in schedules[:SCHEDULES_MAX]],
-        omitted_schedules=max(len(schedules) - SCHEDULES_MAX, 0),
+        results=results,
+        timetable=timetable,
+        timetable_url=timetable_url,
+        is_timetable_full=len(timetable) == SECTIONS_MAX,
+        add_url=partial(_url_with_section, timetable_url),
     )
 
 
-def _rooms(context: ScheduleContext) -> list[Subject]:
-    room_ids = sorted((room.id for room in context.schedule.catalog.current_rooms), key=name_sort_key)
-    return [Subject(ROOM, room_id) for room_id in room_ids]
+def _url_with_section(timetable_url: str, section: str) -> str:
+    return f"{timetable_url}{'&' if '?' in timetable_url else '?'}{SECTION}={quote_plus(section)}"
 
 
-def _all_subjects(history: RequestHistory, context: ScheduleContext) -> list[Subject]:
-    term, is_public = context.term, context.builder.audience.is_public
-    buildings = sorted({room.building for room in context.schedule.catalog.current_rooms}, key=name_sort_key)
-    courses = course_titles(history, term, with_held=not is_public)
-    sections = sorted(requests_by_section_name(history, term).keys() - courses.keys(), key=name_sort_key)
-    subjects = _rooms(context)
-    subjects += [Subject(PROGRAM, *course) for course in courses.items()]
-    subjects += [Subject(SECTION, name) for name in sections]
-    subjects += [Subject(BUILDING, name) for name in buildings]
-    if not is_public:
-        subjects += [Subject(INSTRUCTOR, name) for name in sorted(instructor_requests(history, term))]
+def _find_results(
+    history: RequestHistory, context: ScheduleContext, text: str, wants_schedule: bool, cache: VersionedCache
+) -> SearchResults:
+    audience = context.builder.audience
+    wanted = search_key(text)
+
+    def schedule_url(subject: Subject) -> str:
+        path = audience.day_path if subject.kind == BUILDING else audience.week_path
+        return context.url(path, None, **{subject.kind: subject.name})
+
+    subjects = _candidate_subjects(history, context, text) if text else _places(context, ROOM, text)
+    found = [subject for subject in subjects if wanted in search_key(f"{subject.name} {subject.title}")]
+    classes, omitted = find_classes(history, context, text, cache) if text else ([], 0)
+    matches = [subject for subject in found if search_key(subject.name) == wanted]
+    # Names such as `A-11` and `A1-1` differ only in what the search ignores.
+    exact = [subject for subject in matches if fold_for_search(subject.name) == fold_for_search(text)]
+    is_class_name = any(found_class.has_phrase for found_class in classes)
+    if (exact or len(matches) == 1) and (wants_schedule or not is_class_name):
+        return SearchResults(schedule_url((exact or matches)[0]))
+    found += [subject for subject in subjects if matches_all_words(text, (subject.name, subject.title))]
+    schedules = [subject for subject in dict.fromkeys(found) if subject.kind != SECTION]
+    links = [(subject, schedule_url(subject)) for subject in schedules[:SCHEDULES_MAX]]
+    return SearchResults("", classes, omitted, links, len(schedules) - len(links))
+
+
+def _candidate_subjects(history: RequestHistory, context: ScheduleContext, text: str) -> list[Subject]:
+    """Return all subjects that match a text, and some that do not."""
+    term = context.term
+    is_public = context.builder.audience.is_public
+    candidates = history.candidates_by_text(term, text)
+    states = (CONFIRMED, CLOSED) if is_public else (HELD, CONFIRMED, CLOSED)
+    courses = titles_of_courses(booking for booking in candidates if booking.state in states)
+    # A course has the title of its last section, which may not be among the candidates.
+    titles = titles_of_courses(each for each in history.candidates_by_name(term, courses) if each.state in states)
+    sections = set[str]()
+    instructors = set[str]()
+    for booking in candidates:
+        if booking.state in (CONFIRMED, CLOSED) and not booking.owner:
+            sections.update(section_names(booking))
+        if not is_public:
+            instructors.update(instructor_names(booking))
+    subjects = _places(context, ROOM, text)
+    subjects += [Subject(PROGRAM, name, titles[name]) for name in courses]
+    subjects += [Subject(SECTION, name) for name in sorted(sections - courses.keys(), key=name_sort_key)]
+    subjects += _places(context, BUILDING, text)
+    subjects += [Subject(INSTRUCTOR, name) for name in sorted(instructors)]
     return subjects
+
+
+def _places(context: ScheduleContext, kind: str, text: str) -> list[Subject]:
+    """Return the rooms or the buildings whose names contain every word of a text."""
+    places = _places_with_search_keys(context.schedule.catalog, kind)
+    for word in search_words(text):
+        places = [(name, key) for name, key in places if word in key]
+    return [Subject(kind, name) for name, _ in places]
+
+
+@lru_cache(maxsize=16)
+def _places_with_search_keys(catalog: Catalog, kind: str) -> list[tuple[str, str]]:
+    names = dict.fromkeys(room.id if kind == ROOM else room.building for room in catalog.current_rooms)
+    return [(name, search_key(name)) for name in sorted(names, key=name_sort_key)]

@@ -1,0 +1,129 @@
+"""Internal: the week of a course, an instructor or a student's sections, combined from one part for each subject.
+
+Almost every student has another set of sections, so only the parts are worth caching.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from datetime import date
+from functools import cache, partial
+from typing import NamedTuple
+
+from ops.web.views.class_meetings import ClassMeetings, NextMeeting
+from ops.web.views.links import SECTION
+from ops.web.views.schedule_blocks import Block
+from ops.web.views.schedule_context import ScheduleContext
+from ops.web.views.versioned_cache import VersionedCache
+
+
+class SubjectWeek(NamedTuple):
+    """The week of one subject.
+
+    requests      the numbers of its bookings
+    nearest_day   if the week has no meeting, the date of the next one or else of the last one
+    next_meeting  only for a section
+    is_over       true for a section whose meetings are all in the past
+    """
+
+    name: str
+    requests: frozenset[int]
+    blocks: Mapping[date, Sequence[Block]]
+    nearest_day: date | None
+    next_meeting: NextMeeting | None
+    is_over: bool
+
+    @property
+    def exists(self) -> bool:
+        return self.nearest_day is not None or any(self.blocks.values())
+
+
+class ClassWeek:
+    """The week of the subjects `names`. `kind` is their query parameter.
+
+    Unless the reader chose a date, the week is that of `default_day`, for which `context_on` returns the context.
+    """
+
+    def __init__(
+        self,
+        context: ScheduleContext,
+        context_on: Callable[[date], ScheduleContext],
+        kind: str,
+        names: Sequence[str],
+        parts: VersionedCache,
+    ) -> None:
+        self._kind = kind
+        self._meetings_of = cache(partial(ClassMeetings, context.terms, kind, week=context.week_of(context.day)))
+        first_days: list[date] = []
+        for name in names:
+            key = "default day", context.cache_key, kind, name
+            first_days += parts.get(key, partial(self._find_default_day, context, name), lambda _: 0)
+        self.default_day = min(first_days, default=context.terms.default_day)
+        if not context.builder.links_name_dates and self.default_day != context.day:
+            context = context_on(self.default_day)
+        self.context = context
+        self.subjects = []
+        for name in names:
+            self.subjects.append(parts.get(("week", context.cache_key, kind, name), partial(self._build_part, name)))
+
+    def _find_default_day(self, context: ScheduleContext, name: str) -> list[date]:
+        day = self._meetings_of(name).default_day(context.week_of(context.today))
+        return [] if day is None else [day]
+
+    def _build_part(self, name: str) -> SubjectWeek:
+        context = self.context
+        meetings = self._meetings_of(name)
+        blocks = {}
+        for day in context.week_of(context.day):
+            day_meetings = meetings.meetings_on(context.schedule, day)
+            blocks[day] = context.builder_on(day).build_course_day_blocks(day_meetings) if day_meetings else []
+        nearest_day = None if any(blocks.values()) else meetings.nearest_day(context.day)
+        next_meeting = None
+        is_over = False
+        if self._kind == SECTION and (next_meeting := meetings.next_meeting()) is None:
+            last_day = meetings.nearest_day(context.today)
+            is_over = last_day is not None and last_day < context.today
+        return SubjectWeek(name, meetings.request_numbers, blocks, nearest_day, next_meeting, is_over)
+
+    @property
+    def nearest_day(self) -> date | None:
+        """If the week has no meeting, the date of the next one or else of the last one."""
+        if any(any(subject.blocks.values()) for subject in self.subjects):
+            return None
+        days = [subject.nearest_day for subject in self.subjects if subject.nearest_day]
+        return min((day for day in days if day >= self.context.day), default=max(days, default=None))
+
+    @property
+    def next_meeting(self) -> NextMeeting | None:
+        meetings = (subject.next_meeting for subject in self.subjects if subject.next_meeting)
+        return min(meetings, key=lambda meeting: meeting.start, default=None)
+
+    def distinct_subjects(self) -> list[list[SubjectWeek]]:
+        """Group the subjects that are the same class, because they are cross-listed."""
+        groups: dict[frozenset[int] | str, list[SubjectWeek]] = {}
+        for subject in self.subjects:
+            key = subject.requests if subject.exists and subject.requests else subject.name
+            groups.setdefault(key, []).append(subject)
+        return list(groups.values())
+
+    def blocks_on(self, day: date) -> list[Block]:
+        """Return a day's meetings in order of time. One that several subjects share appears once."""
+        blocks: list[Block] = []
+        for subject in self.subjects:
+            blocks += [block for block in subject.blocks[day] if block not in blocks]
+        blocks.sort(key=lambda block: (block.start, block.end))
+        return [self._with_overlap_note(block, blocks, day) for block in blocks]
+
+    def _with_overlap_note(self, block: Block, blocks: Sequence[Block], day: date) -> Block:
+        rivals = []
+        for other in blocks:
+            is_simultaneous = other is not block and other.start < block.end and block.start < other.end
+            if not (is_simultaneous and block.is_class_time and other.is_class_time):
+                continue
+            # One section may meet in two rooms at once, and a course has parallel sections.
+            if not any(block in subject.blocks[day] and other in subject.blocks[day] for subject in self.subjects):
+                rivals.append(other.label)
+        if not rivals:
+            return block
+        note = self.context.builder.translate("timetable.overlap", names=", ".join(dict.fromkeys(rivals)))
+        return block._replace(kind="problem", note=". ".join(filter(None, (block.note, note))))
