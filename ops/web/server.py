@@ -305,7 +305,7 @@ def _template_environment(app_folders: tuple[tuple[str, Path], ...]) -> Environm
     """Return the template environment for these applications. It is shared, because compiling templates is slow."""
     app_loader = PrefixLoader({name: FileSystemLoader(folder / "templates") for name, folder in app_folders})
     loader = ChoiceLoader([FileSystemLoader(HERE / "templates"), app_loader])
-    environment = Environment(loader=loader, **_TEMPLATE_OPTIONS)
+    environment = Environment(loader=loader, auto_reload=False, **_TEMPLATE_OPTIONS)
     environment.filters["upper_first"] = lambda text: text[:1].upper() + text[1:]
     return environment
 

@@ -24,15 +24,20 @@ class Reply(NamedTuple):
     status: int
     location: str
     text: str
+    etag: str
 
 
 class PublicSite:
     """The pages, called in this process by a visitor who has not signed in."""
 
-    def __init__(self, campus, directory, *, is_public=True):
+    def __init__(self, campus, directory, *, is_public=True, university=""):
         config = single_host_config(directory, cluster_id="campus", faculties=2)
-        config = replace(config, term=TERM, security="none", web=WebConfig(public_timetable=is_public))
+        web = WebConfig(public_timetable=is_public, university=university)
+        config = replace(config, term=TERM, security="none", web=web)
         self.campus, self.follower, self.people = campus, LogFollower(config), UserSessions(config, directory)
+        # `send` applies the campus's events itself. Calendars are refused until a log has been read.
+        self.follower._has_caught_up = True
+        self.follower._last_live_wall_us = 1
         self.parts = [app.build_app(config, directory, self.follower) for app in (rooms_app, api_app)]
         self.app, _ = build_asgi_app(self.parts, self.people)
 
@@ -61,7 +66,8 @@ class PublicSite:
 
         asyncio.run(self.app(scope, incoming.get, collect))
         text = b"".join(message.get("body", b"") for message in messages).decode()
-        return Reply(messages[0]["status"], dict(messages[0]["headers"]).get(b"location", b"").decode(), text)
+        headers = {name.decode(): value.decode() for name, value in messages[0]["headers"]}
+        return Reply(messages[0]["status"], headers.get("location", ""), text, headers.get("etag", ""))
 
 
 def campus_with(secret, seats):
@@ -103,4 +109,6 @@ def campus_with(secret, seats):
     request(
         "held", f"{secret} held", title=f"{secret} held", hours=parse_meeting_times(["MO 10:00-11:00"]), accept=False
     )
+    late = parse_meeting_times([f"SU {15 + seats}:00-{16 + seats}:00"])  # outside the usual days and hours
+    request("late", f"{secret} late", title=f"{secret} late", hours=late, accept=False)
     return campus

@@ -1,7 +1,9 @@
 """The university's name in the header, and the lecturers' menu."""
 
 import pytest
+from icalendar import Calendar
 
+from ops.web.authentication import UserSessions
 from tests.process.running_cluster import aulario, find_free_base_port
 from tests.web.in_process import in_process_cluster
 from tests.web.requesters import linked_requester, open_term
@@ -28,6 +30,13 @@ def test_name_is_text_in_the_header_and_the_title(browse, check_look, path, sign
     assert page.text("header .university") == UNIVERSITY
     assert page.text("head title").endswith(f" · Aulario · {UNIVERSITY}")
     check_look(page, f"university-{path[1:]}")
+
+
+def test_name_is_in_the_title_of_a_feed(site, browse):
+    sessions = UserSessions(site.cluster.config, site.cluster.directory)
+    _, path, _ = sessions.grants.create_feed("room", "A-1", "", None)
+    feed = Calendar.from_ical(browse("/hoy").get(path).content)
+    assert feed["X-WR-CALNAME"] == f"A-1 · {UNIVERSITY}"
 
 
 @pytest.mark.parametrize("label", ["My week", "Timetable", "Free now", "Ask for a room"])

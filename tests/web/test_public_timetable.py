@@ -79,8 +79,10 @@ def test_pages_and_searches_do_not_depend_on_hidden_details(site, tmp_path):
         for text in searches
     ]
     probes += [f"/horario?fecha={DAY}&{query}" for query in ("", "puestos=7", "desde=8", "desde=10", "vista=mapa")]
+    probes += [f"/horario/semana?fecha={DAY}&grupo=Algebra+01&grupo=Chess&grupo=Zebra+held&grupo=Zebra+denied"]
     replies = crawl(site, probes)
     assert len(replies) > len(probes)
+    assert any("BEGIN:VEVENT" in reply.text for reply in replies.values())
     for url, reply in replies.items():
         assert other.send(url) == reply, url
         assert all(target.startswith("/horario") for target in targets_in(reply)), url
@@ -178,3 +180,9 @@ def test_visitors_beyond_the_queue_are_refused(monkeypatch):
         assert (await get("d"))[0].body == b"d"
 
     asyncio.run(scenario())
+
+
+def test_free_now_is_about_today_also_between_terms(site, monkeypatch):
+    monkeypatch.setenv("AULARIO_NOW", "2027-05-03 09:00")
+    assert "<h1>Friday, April 9</h1>" in site.send("/horario").text
+    assert "<h1>Monday, May 3</h1>" in site.send("/horario?desde=ahora").text

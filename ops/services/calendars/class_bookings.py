@@ -65,9 +65,22 @@ def was_ever_published(history: RequestHistory, name: str) -> bool:
     """Return whether a course or section had this name in a published term, even if it was cancelled or renamed."""
     for term in filter(history.is_published, reversed(history.terms)):
         for booking in history.candidates_by_name(term, [name]):
-            if booking.confirmed_seq and not booking.owner and name in _all_names(booking):
-                return True
+            for version in () if booking.owner else published_versions(history, booking):
+                is_shown = version.state == CONFIRMED or version.past_placements or _is_announcement(version)
+                names = program_names(version.program, version.requirements).union(section_names(version))
+                if is_shown and name in names:
+                    return True
     return False
+
+
+def published_versions(history: RequestHistory, booking: Booking) -> Iterator[Booking]:
+    """Yield a booking after each event that may have changed what visitors see of it, oldest first."""
+    term = booking.term.name
+    seqs = {step.seq for step in booking.timeline(with_term_changes=True)}
+    seqs.update(history.rule_change_seqs(term))  # one of them may have published the term
+    for seq in sorted(seqs):
+        if 0 < booking.answered_seq <= seq <= booking.seq and history.is_published(term, seq):
+            yield booking.at(seq)
 
 
 def announced_denials(history: RequestHistory, bookings: Iterable[Booking]) -> dict[int, Times]:
@@ -75,7 +88,7 @@ def announced_denials(history: RequestHistory, bookings: Iterable[Booking]) -> d
 
     An imported list announces its sections, whereas any other denied request may never take place.
     """
-    denials = [booking for booking in bookings if _is_imported_denial(booking) and not booking.dismissed_seq]
+    denials = list(filter(_is_announcement, bookings))
     if not denials:
         return {}
     trace = DenialTrace.around(history, denials)
@@ -92,6 +105,10 @@ def _is_imported_denial(booking: Booking) -> bool:
     return booking.state == DENIED and bool(booking.requirements.origin)
 
 
+def _is_announcement(booking: Booking) -> bool:
+    return _is_imported_denial(booking) and not booking.dismissed_seq
+
+
 def _last_attempt_by_hand(trace: DenialTrace, denial: Booking) -> Booking:
     """Follow the failed attempts to find a section a room. Each replaces the denial, but students see none of them."""
     attempt = denial
@@ -100,12 +117,6 @@ def _last_attempt_by_hand(trace: DenialTrace, denial: Booking) -> Booking:
             break
         attempt = later
     return attempt
-
-
-def _all_names(booking: Booking) -> Iterator[str]:
-    for version in map(booking.at, (booking.number, *booking.revision_seqs)):
-        yield from section_names(version)
-        yield from program_names(version.program, version.requirements)
 
 
 def is_short_booking(booking: Booking) -> bool:

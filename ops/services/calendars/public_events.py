@@ -20,7 +20,12 @@ from ops.services.calendars.calendar_sections import (
     has_meetings,
     select_single_rooms,
 )
-from ops.services.calendars.class_bookings import announced_denials, course_booking_numbers, section_booking_numbers
+from ops.services.calendars.class_bookings import (
+    announced_denials,
+    course_booking_numbers,
+    published_versions,
+    section_booking_numbers,
+)
 from projections.rooms.domain.origin import short_digest
 from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.domain.term_calendar import TermCalendar
@@ -69,7 +74,7 @@ def _events_of_booking(history: RequestHistory, booking: Booking, times: Times) 
     last_shown: dict[str, CalendarEvent] = {}
     current: dict[str, CalendarEvent] = {}
     bookings = [*_predecessors(history, booking, section_id), booking]
-    for seq, version, calendar in _published_versions(history, bookings, times):
+    for seq, version, calendar in _distinct_versions(history, bookings, times):
         # The time of day would tell how much happened in the log between two visible changes.
         day_us = history.ts_us(seq) // _DAY_US * _DAY_US
         version = version._replace(stamp=ChangeStamp(first_sequence, day_us))
@@ -99,20 +104,15 @@ def _predecessors(history: RequestHistory, booking: Booking, section_id: str) ->
             yield other.at(other.ended_seq)
 
 
-def _published_versions(
+def _distinct_versions(
     history: RequestHistory, bookings: Iterable[Booking], times: Times
 ) -> Iterator[tuple[int, SectionVersion, TermCalendar]]:
     """Yield each event after which the timetable showed the bookings differently, with what it showed."""
     last_shown = None
     for booking in bookings:
-        term = booking.term
-        seqs = {step.seq for step in booking.timeline(with_term_changes=True)}
-        seqs.update(history.rule_change_seqs(term.name))  # one of them may have published the term
-        for seq in sorted(seq for seq in seqs if booking.answered_seq <= seq <= booking.seq):
-            calendar = term.calendar_at(seq)
-            if calendar is None or not history.is_published(term.name, seq):
-                continue
-            version = build_section_version(limited_to(booking.at(seq), times), _NO_STAMP, term.catalog_at(seq))
-            if (version, calendar) != last_shown:
-                last_shown = version, calendar
-                yield seq, version, calendar
+        for published in published_versions(history, booking):
+            catalog = booking.term.catalog_at(published.seq)
+            version = build_section_version(limited_to(published, times), _NO_STAMP, catalog)
+            if published.calendar is not None and (version, published.calendar) != last_shown:
+                last_shown = version, published.calendar
+                yield published.seq, version, published.calendar

@@ -71,12 +71,14 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
         name="rooms",
         folder=Path(__file__).parent,
         routes=[
+            # Routes are tried in order, and visitors send most requests.
+            *(public_timetable.build_routes(follower, map_builder) if config.web.public_timetable else ()),
             *today.build_routes(config, directory, follower, map_builder, answer_results),
             *answers.build_routes(config, follower, answer_results),
             *tour.build_routes(directory),
             *rooms.build_routes(config, follower, map_builder),
             *week.build_routes(config, follower, map_builder),
-            *calendars.build_routes(follower, map_builder),
+            *calendars.build_routes(follower, map_builder, config.web.university),
             *utilization.build_routes(follower, map_builder),
             *requests.build_routes(follower, map_builder),
             *new_request.build_routes(config, follower, map_builder, commands),
@@ -104,7 +106,6 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
             *example_files.build_routes(config),
             *log.build_routes(follower, map_builder, verifier),
             *access.build_routes(config, follower.history),
-            *(public_timetable.build_routes(follower, map_builder) if config.web.public_timetable else ()),
             *system_status.build_routes(follower, ClusterStatusCache(config, directory)),
         ],
         navigation=[

@@ -75,10 +75,10 @@ def refusal_until_log_is_read(follower: LogFollower) -> Response | None:
     return None
 
 
-def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[PageRoute]:
+def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, university: str = "") -> Sequence[PageRoute]:
     """Return the routes of the calendar page, the download and the feeds."""
     history = follower.history
-    feed_cache = FeedCache(follower.history)
+    feed_cache = FeedCache(follower.history, university)
 
     def read_selection(request: Request) -> _Selection:
         room_map = room_map_for_request(request, map_builder)

@@ -16,6 +16,7 @@ from starlette.responses import Response
 
 from es.name_validation import fold_for_search
 from nodes.config.cluster import ClusterConfig
+from ops.config import time_zone
 from ops.services.imports.permissions import requestable_faculties
 from ops.text.dates import date_in_words
 from ops.text.meeting_times import time_range_in_words
@@ -89,7 +90,9 @@ def render_day_page(
     """Render the day grid for the date and filters in the query string."""
     translate = translations_for(request)
     params = request.query_params
-    context = schedule_context(request, history, map_builder, audience, weekday)
+    # Between terms, the page would otherwise show the rooms that are free at this time on the term's nearest day.
+    default_day = time_zone.today() if params.get("desde") == NOW else None
+    context = schedule_context(request, history, map_builder, audience, weekday, default_day)
     search = day_filter(params, translate, context.builder.now)
     builder = replace(
         context.builder, attendee_count=search.seats, features=", ".join(search.features), search_text=search.text

@@ -1,0 +1,155 @@
+"""A public calendar is a subscription: its events are revised in place, and reveal only visible changes."""
+
+from __future__ import annotations
+
+import pytest
+from icalendar import Calendar
+
+from projections.rooms.commands import CloseTerm, OpenTerm, PlacementChange, Release
+from projections.rooms.domain.meeting_times import parse_meeting_times
+from tests.unit.rooms.spring_campus import FROM_TODAY, OPERATOR, ROOMS, TERM, TODAY, on
+from tests.web.student_campus import StudentCampus, parse
+
+ALGEBRA = "Algebra A"
+
+
+@pytest.fixture(autouse=True)
+def clock(monkeypatch):
+    monkeypatch.setenv("AULARIO_NOW", f"{TODAY} 09:00")
+
+
+@pytest.fixture
+def campus(tmp_path):
+    """Algebra meets in A1 on three Mondays before today, and on March 15, March 29 and April 5."""
+    campus = StudentCampus(tmp_path)
+    campus.add(ALGEBRA, "MO 08:00-10:00")
+    return campus
+
+
+def sequences(campus):
+    return [event["SEQUENCE"] for event in campus.events(ALGEBRA)]
+
+
+def calendars(campus):
+    subjects = {"grupo": ALGEBRA}, {"programa": "Algebra"}, {"aula": "A1"}, {"aula": "A2"}
+    return [campus.get("/semana.ics", **subject) for subject in subjects]
+
+
+def test_week_offers_a_subscription_its_address_and_a_download(campus):
+    path = "/horario/semana.ics?grupo=Algebra+A"
+    for host in ("localhost", "127.0.0.1:8000"):
+        offer = parse(campus.get("/semana", {"host": host}, grupo=ALGEBRA, fecha=TODAY)).find("#subscription")
+        assert offer.link("Subscribe")["href"] == f"webcal://{host}{path}"
+        assert offer.value("Link to the calendar") == f"http://{host}{path}"
+        assert offer.link("Download")["href"] == path
+
+
+def test_events_have_the_uids_of_release_0_10(campus):
+    campus.move(ALGEBRA, "A1", "A2", FROM_TODAY)
+    assert campus.events(ALGEBRA)[-1]["UID"] == "241efb8b-3aa9788a-20270405-1"
+
+
+def test_sequence_rises_only_for_the_meetings_whose_time_or_room_changed(campus):
+    uids = [event["UID"] for event in campus.events(ALGEBRA)]
+    campus.amend(ALGEBRA, FROM_TODAY, hours=parse_meeting_times(["MO 14:00-16:00"]))
+    assert sequences(campus) == [0, 0, 0, 1, 1, 1]
+    campus.move(ALGEBRA, "A1", "A2", on("2027-03-29"))
+    assert sequences(campus) == [0, 0, 0, 1, 2, 1]
+    campus.undo()
+    assert sequences(campus) == [0, 0, 0, 1, 3, 1]
+    campus.amend(ALGEBRA, on("2027-04-05"), cancels=True)
+    assert sequences(campus) == [0, 0, 0, 1, 3]
+    campus.undo()
+    assert sequences(campus) == [0, 0, 0, 1, 3, 2]
+    assert [event["UID"] for event in campus.events(ALGEBRA)] == uids
+
+
+def test_sequence_rises_when_a_meeting_loses_its_room_or_the_room_is_renamed(campus):
+    campus.correct(changes=(PlacementChange(1, ALGEBRA, "A1", ""),), allow_unplaced=True, **on("2027-03-15"))
+    campus.move(ALGEBRA, "A1", "A2", on("2027-03-29"))
+    rooms = tuple(room._replace(id="B2") if room.id == "A2" else room for room in ROOMS.rooms)
+    campus.do(OpenTerm("rename", TERM, rooms, OPERATOR, renamed=(("A2", "B2"),)))
+    assert [(event["LOCATION"], event["SEQUENCE"]) for event in campus.events(ALGEBRA)[3:]] == [
+        ("Sin aula / No room", 1),
+        ("B2", 2),
+        ("A1", 0),
+    ]
+
+
+def test_sequence_continues_when_a_cancelled_class_is_booked_again(campus):
+    campus.move(ALGEBRA, "A1", "A2", on("2027-03-29"))
+    before = campus.events(ALGEBRA)[4]
+    campus.do(Release(ALGEBRA, 1, OPERATOR, "by mistake"))
+    campus.add(ALGEBRA, "MO 08:00-10:00", transaction_id="again")
+    after = campus.events(ALGEBRA)[4]
+    assert (after["UID"], after["LOCATION"]) == (before["UID"], "A1")
+    assert after["SEQUENCE"] > before["SEQUENCE"]
+
+
+def test_private_changes_leave_files_and_tags_identical(campus, monkeypatch):
+    before = calendars(campus)
+    assert all(reply.etag for reply in before)
+    campus.set_log_time("2027-03-10 08:00")
+    campus.amend(ALGEBRA, FROM_TODAY, seats=12)
+    campus.amend(ALGEBRA, {}, details=(("instructor", "Dr Zebra"),))
+    campus.publish(False)
+    campus.move(ALGEBRA, "A1", "A2", FROM_TODAY)
+    campus.undo()
+    campus.publish()
+    campus.add(ALGEBRA, "TU 08:00-10:00", transaction_id="held", accept=False)
+    monkeypatch.setenv("AULARIO_NOW", f"{TODAY} 17:00")
+    assert calendars(campus) == before
+
+
+def test_calendar_does_not_reveal_the_history_of_a_draft(tmp_path):
+    def publish_after(name, rooms):
+        campus = StudentCampus(tmp_path / name)
+        campus.publish(False)
+        campus.add(ALGEBRA, "MO 08:00-10:00")
+        for old, new in rooms:
+            campus.move(ALGEBRA, old, new, {})
+        campus.set_log_time("2027-03-09 08:00")
+        campus.publish()
+        return campus
+
+    direct = publish_after("direct", [("A1", "A2")])
+    indirect = publish_after("indirect", [("A1", "A3"), ("A3", "A2")])
+    assert calendars(direct) == calendars(indirect)
+    stamps = {(event["SEQUENCE"], f"{event['DTSTAMP'].dt:%F}") for event in direct.events(ALGEBRA)}
+    assert stamps == {(0, "2027-03-09")}
+
+
+def test_class_that_only_a_draft_had_is_unknown(campus):
+    campus.publish(False)
+    campus.add("Secret A", "TU 08:00-10:00")
+    campus.do(Release("Secret A", 1, OPERATOR, "dropped"))
+    campus.publish()
+    assert campus.get("/semana.ics", grupo="Secret A").status == 404
+
+
+def test_only_a_client_with_the_current_tag_gets_a_304(campus):
+    def poll(tag):
+        return campus.get("/semana.ics", {"if-none-match": tag}, grupo=[ALGEBRA, "Gone"])
+
+    first = poll("")
+    assert (poll(first.etag).status, poll(f"W/{first.etag}").status, poll(first.etag).text) == (304, 304, "")
+    assert poll("") == first
+    campus.move(ALGEBRA, "A1", "A2", on("2027-03-29"))
+    assert poll(first.etag).status == 200
+
+
+def test_subscription_empties_and_continues_in_the_next_term(campus):
+    campus.add("Soil A", "WE 14:00-16:00", seats=90)
+    campus.correct(dismisses=((1, "Soil A"),))
+    assert campus.events("Soil A") == []
+    campus.do(CloseTerm(TERM, OPERATOR))
+    assert campus.events(ALGEBRA) == []
+    campus.set_dates("summer", "2027-06-07", "2027-06-11")
+    campus.add(ALGEBRA, "MO 08:00-10:00", term="summer", transaction_id="summer")
+    assert [f"{event.start:%F}" for event in campus.events(ALGEBRA, "Soil A")] == ["2027-06-07"]
+
+
+def test_names_from_the_address_stay_text(campus):
+    name = "x\r\nBEGIN:VEVENT\r\nSUMMARY:Injected;\r\nEND:VEVENT"
+    calendar = Calendar.from_ical(campus.get("/semana.ics", grupo=[ALGEBRA, name]).text)
+    assert {event["SUMMARY"] for event in calendar.walk("VEVENT")} == {ALGEBRA}
