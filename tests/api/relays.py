@@ -33,6 +33,7 @@ class Relay(BaseHTTPRequestHandler):
     def do_GET(self):
         self.server.gets.append((self.path, self.headers["Authorization"]))
         self.send_response(self.server.ready_status)
+        self.send_header("Content-Type", self.server.content_type)
         if self.server.forwards_health_checks:
             self.send_header("Aulario-Position", "1")
         self.end_headers()
@@ -78,6 +79,7 @@ def start_relay(api):
         server.api, server.faults, server.paths = api, list(faults), []
         server.gets, server.ready_status, server.forwards_health_checks = [], 200, True
         server.handshake_s, server.connection_headers = 0, []
+        server.content_type = "text/plain"
         server.is_stopping = threading.Event()
         server.url = f"{'https' if tls else 'http'}://127.0.0.1:{server.server_port}"
         if tls:

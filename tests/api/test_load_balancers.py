@@ -175,3 +175,26 @@ def test_client_gets_the_interfaces_own_503_if_no_machine_can_book(http, relays,
         relay.faults = [503, 503, 503]
     response = book(http, term, term)
     assert (response.status_code, response.text) == (503, http.headers["Authorization"])  # the relay's body
+
+
+def paths_of_gets(relay):
+    return [path for path, _ in relay.gets]
+
+
+@pytest.mark.parametrize("path", ["/horario", "/horario/buscar?q=art", "/horario/semana.ics?programa=Art"])
+def test_refused_visitors_move_to_the_other_machine_but_staff_stay(http, relays, path):
+    first, second = relays
+    first.ready_status = 503
+    assert [http.get(path).status_code for _ in range(2)] == [200, 200]
+    first.ready_status = 200
+    http.get("/hoy")
+    assert paths_of_gets(first) == [path, "/hoy"], "the second visitor does not try the failed machine"
+    assert paths_of_gets(second) == [path, path]
+
+
+@pytest.mark.parametrize("content_type", ["text/html", "text/css", "text/javascript", "text/calendar"])
+def test_only_the_public_timetable_is_compressed(http, relays, content_type):
+    first, _ = relays
+    first.content_type = f"{content_type}; charset=utf-8"
+    encodings = [http.get(path).headers.get("Content-Encoding") for path in ("/horario/file", "/horarios", "/hoy")]
+    assert encodings == ["gzip", None, None]
