@@ -3,6 +3,9 @@
 An interface that is behind may not know a booking or a new grant, or that a grant was revoked. A 503 makes a proxy try
 another. Until the log has been read once, pages are refused even if there is no other interface.
 
+The public timetable needs no grant, so it is refused only if a primary has newer events. If no primary responds, every
+interface would refuse, and the last known timetable is better than none.
+
 Before format level 3 and with NATS, the primary is not asked, and a ready interface may be a few seconds behind the one
 that served a browser's previous page. So each page leaves its log position in a cookie, and the next page waits for
 that position. Otherwise a booking could vanish between its form and the redirect to its page.
@@ -81,7 +84,9 @@ class ReadinessMiddleware:
                 await self._refusal_while_starting(scope)(scope, receive, send)
                 return
         is_unconfirmed = is_refused = False
-        if self._follower.positions.is_started:
+        if self._is_for_public_timetable(scope):
+            is_refused = await self._should_refuse_visitor(scope)
+        elif self._follower.positions.is_started:
             is_unconfirmed = not await self._confirm(scope)
             if is_unconfirmed:
                 is_refused = _plans_change(scope) or (self._should_refuse() and self._needs_grant(scope))
@@ -121,6 +126,18 @@ class ReadinessMiddleware:
     def _should_refuse(self) -> bool:
         """Return whether grant holders have another interface to try. If not, outdated pages are better than none."""
         return self._has_peers and self._config.logged.is_active
+
+    def _is_for_public_timetable(self, scope: Scope) -> bool:
+        """Return whether a request is under /horario, where a signed-in user counts as a visitor."""
+        return self._config.web.public_timetable and f"{scope['path']}/".startswith(f"{public_timetable.PATH}/")
+
+    async def _should_refuse_visitor(self, scope: Scope) -> bool:
+        """Return whether another machine should serve the public timetable, after a short wait for the log."""
+        if _is_write(scope) or scope["path"].startswith(f"{public_timetable.VISITORS.static_path}/"):
+            return False  # neither the choice of a language nor a static file depends on the log
+        if self._follower.positions.is_started and await self._confirm(scope):
+            return False
+        return self._should_refuse() and self._follower.is_behind_primary()
 
     def _choose_responder(self, scope: Scope, is_refused: bool) -> ASGIApp:
         if scope["type"] != "http":

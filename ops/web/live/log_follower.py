@@ -32,7 +32,7 @@ from ops.log.logged_settings import logged_settings_from_history
 from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
 from ops.log.update_stream import POLL_QUICKLY, QUICK_FOR_S, LogUpdate, stream_updates
 from ops.web.live.position_tracker import PositionTracker
-from ops.web.live.primary_link import PrimaryLink
+from ops.web.live.primary_link import BEHIND, PrimaryLink
 from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.event_log import EventLogReader
@@ -260,6 +260,21 @@ class LogFollower:
         return (
             None if time.monotonic() - self._last_live_monotonic_s < FRESH_S else "the web server cannot read the log"
         )
+
+    def is_behind_primary(self) -> bool:
+        """Return whether a primary responds, and the read model has lacked its events for more than a few seconds."""
+        reason = self.why_not_ready()
+        if reason is None:
+            return False
+        blocked_primary = self.primary.blocked_primary()
+        if blocked_primary is None:
+            return reason == BEHIND
+        # Such a primary reports only the end of its log, which may be uncommitted, so that no interface can reach it.
+        # A running server of the in-sync set has every committed event.
+        is_in_sync = any(name in self._reader_processes for name in blocked_primary.in_sync)
+        if is_in_sync and not self.should_fail_over():
+            return False
+        return self.history.seq < blocked_primary.seq
 
     def current_until_us(self) -> int:
         """Return the wall-clock time up to which the read model is known to have every confirmed event."""

@@ -41,6 +41,8 @@ class PositionTracker:
         self._task: asyncio.Task[None] | None = None
         self._is_wanted = asyncio.Event()
         self._next_result: asyncio.Future[bool] | None = None
+        self._has_answer = False
+        """Whether the primary has answered the question in flight, so that only the local log is awaited."""
         self.confirmed_at: ClockReading | None = None
         """The read model has everything that was confirmed before this time."""
         self.failure: str | None = None
@@ -68,7 +70,7 @@ class PositionTracker:
         self._is_wanted.set()
         await asyncio.wait([result], timeout=self._config.timing.position_wait_s)
         if not result.done():
-            self.failure = NO_PRIMARY
+            self.failure = BEHIND if self._has_answer else (self.failure or NO_PRIMARY)
         return result.done() and result.result()
 
     def ask_soon(self) -> None:
@@ -99,6 +101,7 @@ class PositionTracker:
 
     async def _ask_and_catch_up(self, deadline_s: float) -> str | None:
         """Return why the read model could not be confirmed, or None."""
+        self._has_answer = False
         try:
             position = await self._ask(deadline_s)
         except KeysError:
@@ -107,6 +110,7 @@ class PositionTracker:
             return NO_PRIMARY
         except Exception as error:  # noqa: BLE001 - the questions must resume, for example once descriptors are free
             return f"could not ask the primary: {error}"
+        self._has_answer = True
         self.primary_seq = position.seq
         return None if await self._catch_up(position, deadline_s - time.monotonic()) else BEHIND
 

@@ -95,11 +95,23 @@ class PrimaryLink:
         if client is None:
             return f"there is no key for {self.principal} in {self._config.keys}"
         # The oldest recent heartbeat is the easiest to have reached.
-        limit_us = max(LEVEL_WITHIN_US, 3_000 * self._config.timing.hb_interval_ms)
-        position = client.first_position_after(read_clock().boot_us - limit_us)
+        position = client.first_position_after(self._recent_since_us())
         if position is None:
             return client.copy_shortage or NO_PRIMARY
         return None if seq >= position else BEHIND
+
+    def blocked_primary(self) -> ServerHeartbeat | None:
+        """Return the newest primary's recent heartbeat if it cannot commit, for example for lack of copies."""
+        received = [] if self.client is None else list(self.client.heartbeats.values())
+        since_us = self._recent_since_us()
+        recent = [heartbeat for heartbeat, arrival in received if arrival.boot_us > since_us]
+        primaries = [heartbeat for heartbeat in recent if heartbeat.role == "primary"]
+        newest = max(primaries, key=lambda heartbeat: heartbeat.epoch, default=None)
+        return newest if newest is not None and newest.waits_for else None
+
+    def _recent_since_us(self) -> int:
+        """Return the boot time after which a heartbeat counts as recent."""
+        return read_clock().boot_us - max(LEVEL_WITHIN_US, 3_000 * self._config.timing.hb_interval_ms)
 
     def lacks_event(self, seq: int, since_us: int) -> bool:
         """Return whether a primary has reported, after the boot time `since_us`, that its log ends before `seq`."""
