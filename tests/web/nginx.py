@@ -27,7 +27,7 @@ CONFIGURATION: Final = """
 daemon off;
 pid nginx.pid;
 error_log nginx.log;
-events {}
+events { worker_connections %d; }
 http {
     access_log off;
     client_body_temp_path uploads;
@@ -104,9 +104,9 @@ def nginx(directory: Path, sign_in_port: int | None = None) -> Iterator[Addresse
         process.wait(WITHIN_S)
 
 
-def start_nginx(directory: Path, servers: str, user: str | None) -> subprocess.Popen[bytes]:
+def start_nginx(directory: Path, servers: str, user: str | None, connections: int = 512) -> subprocess.Popen[bytes]:
     """Start nginx in a process group of its own, with its files in `directory`, and wait until it listens."""
-    (directory / "nginx.conf").write_text(CONFIGURATION % servers)
+    (directory / "nginx.conf").write_text(CONFIGURATION % (connections, servers))
     process = subprocess.Popen(
         [
             _find_program("nginx"),

@@ -1,0 +1,200 @@
+"""The students of `first_morning`, who each build a timetable, and their HTTPS client.
+
+They share the processor with the system under test, so they use plain streams and decompress only what they read.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import gzip
+import re
+import ssl
+import time
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from contextlib import closing, suppress
+from dataclasses import dataclass, field
+from html import unescape
+from itertools import accumulate
+from random import Random
+from typing import Final, NamedTuple
+from urllib.parse import parse_qsl, urlencode, urlsplit
+
+CLASSES_PER_STUDENT: Final = 5
+TITLE_SHARE: Final = 0.25
+RESPONSE_WITHIN_S: Final = 60
+NO_RESPONSE: Final = 0
+"""Counted in place of a status if the connection failed or timed out."""
+
+_STATIC_FILE: Final = re.compile(r'(?:href|src)="(/horario/static/[^"]+)"')
+_ADD_LINK: Final = re.compile(r'<a class="[^"]*\badd-class\b[^"]*" href="([^"]+)"')
+_WEEK_LINK: Final = re.compile(r'href="(/horario/semana\?(?:grupo|programa)=[^"]+)"')
+
+
+class Site(NamedTuple):
+    """An nginx on 127.0.0.1, whose certificate is for `host`."""
+
+    host: str
+    port: int
+    tls: ssl.SSLContext
+
+
+class Section(NamedTuple):
+    course: str
+    title: str
+    enrollment: int
+
+
+class Response(NamedTuple):
+    status: int
+    headers: Mapping[str, str]
+    body: bytes
+
+    def text(self) -> str:
+        is_compressed = self.headers.get("content-encoding") == "gzip"
+        return (gzip.decompress(self.body) if is_compressed else self.body).decode()
+
+
+class RequestFailed(Exception):
+    """A request got an error or no response. It is already counted in its `Tally`."""
+
+
+@dataclass(slots=True)
+class Tally:
+    """The statuses and latencies of a group of requests, including those that failed."""
+
+    statuses: Counter[int] = field(default_factory=Counter)
+    latencies_ms: list[float] = field(default_factory=list)
+
+    def error_count(self) -> int:
+        return sum(count for status, count in self.statuses.items() if status == NO_RESPONSE or status >= 400)
+
+
+class Connection:
+    """A keep-alive HTTPS connection. The first request opens it, so its latency includes the handshake."""
+
+    def __init__(self, site: Site, tally: Tally, headers: Mapping[str, str] | None = None) -> None:
+        self._site = site
+        self._tally = tally
+        all_headers = {"Host": f"{site.host}:{site.port}", "Accept-Encoding": "gzip", **(headers or {})}
+        self._header_lines = "".join(f"{name}: {value}\r\n" for name, value in all_headers.items())
+        self._streams: tuple[asyncio.StreamReader, asyncio.StreamWriter] | None = None
+
+    async def request(self, path: str, method: str = "GET", body: bytes = b"") -> Response:
+        """Send a request and count it, also if the caller is cancelled. Raises RequestFailed."""
+        status = NO_RESPONSE
+        began_s = time.monotonic()
+        try:
+            async with asyncio.timeout(RESPONSE_WITHIN_S):
+                response = await self._exchange(path, method, body)
+            status = response.status
+        except (OSError, asyncio.IncompleteReadError) as error:
+            self.close()
+            raise RequestFailed(f"{method} {path} failed: {error!r}") from error
+        finally:
+            self._tally.statuses[status] += 1
+            self._tally.latencies_ms.append(1_000 * (time.monotonic() - began_s))
+        if status >= 400:
+            raise RequestFailed(f"{method} {path} returned {status}")
+        return response
+
+    def close(self) -> None:
+        if self._streams is not None:
+            _, writer = self._streams
+            writer.transport.abort()
+            self._streams = None
+
+    async def _exchange(self, path: str, method: str, body: bytes) -> Response:
+        if self._streams is None:
+            site = self._site
+            self._streams = await asyncio.open_connection(
+                "127.0.0.1", site.port, ssl=site.tls, server_hostname=site.host
+            )
+        reader, writer = self._streams
+        length_line = f"Content-Length: {len(body)}\r\n" if body else ""
+        writer.write(f"{method} {path} HTTP/1.1\r\n{self._header_lines}{length_line}\r\n".encode() + body)
+        response = await _read_response(reader)
+        if response.headers.get("connection") == "close":
+            self.close()
+        return response
+
+
+async def _read_response(reader: asyncio.StreamReader) -> Response:
+    head = await reader.readuntil(b"\r\n\r\n")
+    status_line, *header_lines = head.decode("latin-1").strip().split("\r\n")
+    headers = {}
+    for line in header_lines:
+        name, _, value = line.partition(":")
+        headers[name.lower()] = value.strip()
+    if headers.get("transfer-encoding") == "chunked":
+        body = await _read_chunks(reader)
+    else:
+        body = await reader.readexactly(int(headers.get("content-length", 0)))
+    return Response(int(status_line.split()[1]), headers, body)
+
+
+async def _read_chunks(reader: asyncio.StreamReader) -> bytes:
+    chunks: list[bytes] = []
+    while True:
+        size = int(await reader.readuntil(b"\r\n"), 16)
+        chunk_and_line_end = await reader.readexactly(size + 2)
+        if size == 0:
+            return b"".join(chunks)
+        chunks.append(chunk_and_line_end[:size])
+
+
+class Students:
+    """The students of one measurement. A student leaves after the first failed request."""
+
+    def __init__(self, site: Site, sections: Sequence[Section]) -> None:
+        self._site = site
+        self._sections = sections
+        # A section without an enrollment counts as one student, so a list without any is chosen from evenly.
+        self._cumulative_weights = list(accumulate(max(section.enrollment, 1) for section in sections))
+        self._static_files_by_path: dict[str, list[str]] = {}
+        self.tally = Tally()
+        self.finished_count = 0
+        self.timetable_count = 0
+        """How many searches led to a timetable or a week. A section without meetings may have none."""
+
+    async def visit(self, random: Random) -> None:
+        """Open the timetable as one student, and add five classes to it."""
+        with closing(Connection(self._site, self.tally)) as connection, suppress(RequestFailed):
+            loaded_files: set[str] = set()
+            chosen: list[tuple[str, str]] = []
+            await self._open_page(connection, "/horario", loaded_files)
+            for text in self._search_texts(random):
+                query = urlencode([("q", text), *chosen])
+                page = await self._open_page(connection, f"/horario/buscar?{query}", loaded_files)
+                results = page.text()
+                add_links = _ADD_LINK.findall(results)
+                links = add_links or _WEEK_LINK.findall(results)  # release 0.10.0 shows one class at a time
+                if not links:
+                    continue
+                address = unescape(random.choice(links))
+                await self._open_page(connection, address, loaded_files)
+                self.timetable_count += 1
+                if add_links:
+                    chosen = [pair for pair in parse_qsl(urlsplit(address).query) if pair[0] == "grupo"]
+            self.finished_count += 1
+
+    def _search_texts(self, random: Random) -> list[str]:
+        texts = []
+        for section in random.choices(self._sections, cum_weights=self._cumulative_weights, k=CLASSES_PER_STUDENT):
+            is_by_title = random.random() < TITLE_SHARE and section.title
+            texts.append(section.title if is_by_title else section.course.lower())
+        return texts
+
+    async def _open_page(self, connection: Connection, address: str, loaded_files: set[str]) -> Response:
+        """Get a page, and those of its static files that are not yet among the student's `loaded_files`."""
+        page = await connection.request(address)
+        if "location" in page.headers:  # a search that matches only a room leads to its week
+            return await self._open_page(connection, page.headers["location"], loaded_files)
+        path = urlsplit(address).path
+        if path not in self._static_files_by_path:
+            self._static_files_by_path[path] = [unescape(file) for file in _STATIC_FILE.findall(page.text())]
+        for file in self._static_files_by_path[path]:
+            if file not in loaded_files:
+                loaded_files.add(file)
+                await connection.request(file)
+        return page
