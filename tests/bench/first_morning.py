@@ -281,7 +281,7 @@ async def _measure(
     is_fast = p99_ms < P99_MAX_MS and loaded_ms <= REGISTRAR_RATIO_MAX * idle_ms
     return {
         "rate": rate,
-        "students_per_s": round(students.finished_count / elapsed_s, 1),
+        "students_per_s": round(students.served_count / elapsed_s, 1),
         "timetables": students.timetable_count,
         "requests": len(latencies_ms),
         "status_503": refusal_count,

@@ -153,7 +153,8 @@ class Students:
         self._cumulative_weights = list(accumulate(max(section.enrollment, 1) for section in sections))
         self._static_files_by_path: dict[str, list[str]] = {}
         self.tally = Tally()
-        self.finished_count = 0
+        self.served_count = 0.0
+        """How many students were served. Unfinished visits count in part, because under overload almost none ends."""
         self.timetable_count = 0
         """How many searches led to a timetable or a week. A section without meetings may have none."""
 
@@ -164,19 +165,26 @@ class Students:
             chosen: list[tuple[str, str]] = []
             await self._open_page(connection, "/horario", loaded_files)
             for text in self._search_texts(random):
-                query = urlencode([("q", text), *chosen])
-                page = await self._open_page(connection, f"/horario/buscar?{query}", loaded_files)
-                results = page.text()
-                add_links = _ADD_LINK.findall(results)
-                links = add_links or _WEEK_LINK.findall(results)  # release 0.10.0 shows one class at a time
-                if not links:
-                    continue
-                address = unescape(random.choice(links))
-                await self._open_page(connection, address, loaded_files)
-                self.timetable_count += 1
-                if add_links:
-                    chosen = [pair for pair in parse_qsl(urlsplit(address).query) if pair[0] == "grupo"]
-            self.finished_count += 1
+                chosen = await self._add_class(connection, text, chosen, loaded_files, random)
+                self.served_count += 1 / CLASSES_PER_STUDENT
+
+    async def _add_class(
+        self, connection: Connection, text: str, chosen: list[tuple[str, str]], loaded_files: set[str], random: Random
+    ) -> list[tuple[str, str]]:
+        """Search for a class, and follow one of the results. Return the timetable's new `grupo` parameters."""
+        query = urlencode([("q", text), *chosen])
+        page = await self._open_page(connection, f"/horario/buscar?{query}", loaded_files)
+        results = page.text()
+        add_links = _ADD_LINK.findall(results)
+        links = add_links or _WEEK_LINK.findall(results)  # release 0.10.0 shows one class at a time
+        if not links:
+            return chosen
+        address = unescape(random.choice(links))
+        await self._open_page(connection, address, loaded_files)
+        self.timetable_count += 1
+        if not add_links:
+            return chosen
+        return [(name, value) for name, value in parse_qsl(urlsplit(address).query) if name == "grupo"]
 
     def _search_texts(self, random: Random) -> list[str]:
         texts = []
