@@ -1,4 +1,4 @@
-"""The registrar's and the lecturer's guides are the same in both languages, and their labels exist."""
+"""The guides for registrars, lecturers and students are the same in both languages, and their labels exist."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ import pytest
 
 ROOT = Path(__file__).parents[2]
 SUFFIXES = {"en": ".md", "es": ".es.md"}
-LABELS_MIN = {"registrar": 21, "lecturer": 6}
+LABELS_MIN = {"registrar": 21, "lecturer": 6, "student": 10}
 
 
 def texts(table: dict[str, Any]) -> Iterator[str]:
