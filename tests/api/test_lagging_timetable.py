@@ -8,6 +8,8 @@ import pytest
 
 from nodes.config.cluster.model import TimingConfig
 from nodes.config.web_interfaces import WebInterfaceConfig
+from nodes.rooms.client.direct import DirectClient
+from nodes.rooms.client.position import position_in
 from ops.cluster.status_polling import fetch_status
 from ops.lab.scratch_directory import find_free_base_port
 from ops.web import process
@@ -119,3 +121,16 @@ def test_visitor_who_waits_in_vain_for_the_log_is_refused(other, writer, monkeyp
         allow_lag(monkeypatch, 0)
         monkeypatch.setattr(TimingConfig, "position_wait_s", 0.2)
         assert status_of(other, "/horario") == 503
+
+
+@pytest.mark.parametrize("has_peers", [False])
+def test_unconfirmed_timetable_has_the_note_even_if_it_was_cached(other, monkeypatch):
+    def has_note():
+        return b"out of date" in other.send("GET", "/horario", headers={"Accept-Language": "en"}).content
+
+    wait_for(lambda: not has_note(), "a confirmed timetable")
+    monkeypatch.setattr(log_follower, "STARTING_S", 0)
+    # As when the network is cut, the local log stays readable, but nothing arrives from a primary.
+    monkeypatch.setattr(DirectClient, "first_position_after", lambda *_: None)
+    monkeypatch.setattr(position_tracker, "position_in", lambda _: position_in(None))
+    wait_for(has_note, "the note")

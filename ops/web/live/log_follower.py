@@ -261,6 +261,15 @@ class LogFollower:
             None if time.monotonic() - self._last_live_monotonic_s < FRESH_S else "the web server cannot read the log"
         )
 
+    def is_unconfirmed(self) -> bool:
+        """Return whether pages must warn that no primary has confirmed the read model."""
+        if self.positions.is_started:
+            return self.positions.failure is not None
+        # Before the activation an interface cannot hear the primary, and a new one has yet to connect.
+        if not self._has_caught_up or not self._config.logged.is_active or self.is_connecting():
+            return False
+        return self.why_not_ready() is not None
+
     def is_behind_primary(self) -> bool:
         """Return whether a primary responds, and the read model has lacked its events for more than a few seconds."""
         reason = self.why_not_ready()

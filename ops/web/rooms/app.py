@@ -145,7 +145,7 @@ def _follower_freshness(follower: LogFollower) -> live_updates.Freshness:
     warnings: tuple[str, ...] = () if status.divergence_seq is None else ("follower.differ",)
     if follower.primary.copy_shortage:
         warnings = (*warnings, "follower.too_few_copies")
-    if follower.positions.failure is not None:
+    if follower.is_unconfirmed():
         return live_updates.Freshness(
             "silent", follower.current_until_us(), warnings=(*warnings, "follower.unconfirmed")
         )

@@ -61,7 +61,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         return follower.history.seq, time_zone.now().replace(second=0, microsecond=0)
 
     def page_version() -> Hashable:
-        return data_version(), follower.freshness().is_live, follower.positions.failure
+        return data_version(), follower.freshness().is_live, follower.is_unconfirmed()
 
     parts = VersionedCache(data_version, PARTS_BYTES_MAX)
     pages = VersionedCache(page_version, PAGES_BYTES_MAX)
