@@ -66,6 +66,9 @@ def test_week_shows_only_approved_requests_of_the_lecturer_with_the_name_of_the_
     assert "A-24" not in public_page(site, "/buscar", q="suelo").text("#classes")
     assert "A-22" not in site.browse("/aulas/semana?grupo=GEO 210 A").text("#schedule")
     assert not public_page(site, "/semana", grupo="GEO 210 B").count(".entry.is-single")
+    section = next(row for row in site.rows("allocations") if (row["program"], row.get("group")) == ("GEO 210", "A"))
+    site.run("change", section["transaction_id"], "--account", "luis@example.edu", "--whole-term")
+    assert "A-21" in public_page(site, "/semana", grupo="GEO 210 A").text(".entry.is-single")
 
 
 def test_exam_of_the_course_is_one_card_with_all_its_rooms(site, check_look):

@@ -102,18 +102,18 @@ def test_private_changes_leave_files_and_tags_identical(campus, monkeypatch):
 
 
 def test_calendar_does_not_reveal_the_history_of_a_draft(tmp_path):
-    def publish_after(name, rooms):
+    def publish_after(name, rooms, time):
         campus = StudentCampus(tmp_path / name)
         campus.publish(False)
         campus.add(ALGEBRA, "MO 08:00-10:00")
         for old, new in rooms:
             campus.move(ALGEBRA, old, new, {})
-        campus.set_log_time("2027-03-09 08:00")
+        campus.set_log_time(f"2027-03-09 {time}")
         campus.publish()
         return campus
 
-    direct = publish_after("direct", [("A1", "A2")])
-    indirect = publish_after("indirect", [("A1", "A3"), ("A3", "A2")])
+    direct = publish_after("direct", [("A1", "A2")], "08:00")
+    indirect = publish_after("indirect", [("A1", "A3"), ("A3", "A2")], "08:05")
     assert calendars(direct) == calendars(indirect)
     stamps = {(event["SEQUENCE"], f"{event['DTSTAMP'].dt:%F}") for event in direct.events(ALGEBRA)}
     assert stamps == {(0, "2027-03-09")}

@@ -96,3 +96,15 @@ def test_older_search_adds_to_the_current_timetable(visit):
     page.wait_for_url("**/buscar?q=botany&grupo=Algebra+A&grupo=Latin+B")
     follow(page, ".add-class")
     expect_remembered(page, ["Algebra A", "Latin B", "Botany A"])
+
+
+def test_classes_added_in_other_tabs_are_kept(visit):
+    page = visit(BOTH, signed_in=False)
+    follow(page, "#site-search", "botany")
+    other_tab = page.context.new_page()
+    other_tab.goto(BOTH)
+    follow(other_tab, "#site-search", "drawing")
+    other_tab.click(".add-class", button="middle")
+    page.wait_for_url("**&grupo=Drawing+A")
+    follow(page, ".add-class")
+    expect_remembered(page, ["Algebra A", "Latin B", "Drawing A", "Botany A"])

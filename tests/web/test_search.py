@@ -106,7 +106,7 @@ def test_cancelled_meetings_on_later_days_are_listed(site, browse):
 
 def test_imported_section_without_a_room_is_found(page):
     (line,) = search(page, "HLTH 110")
-    assert line.startswith("HLTH 110 A Public Health Tue 10:00–12:00") and line.endswith("no room yet")
+    assert line.startswith("HLTH 110 A Public Health Today, 10:00–12:00 · no room yet")
 
 
 def test_rooms_are_listed_and_a_whole_name_leads_to_the_week(page):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from projections.rooms.commands import Release
+from projections.rooms.commands import Amendment, Release
 from tests.unit.rooms.spring_campus import FROM_TODAY, OPERATOR, TODAY, on
 from tests.web.student_campus import StudentCampus
 
@@ -174,3 +174,40 @@ def test_university_is_named_on_pages_and_in_calendars(campus, tmp_path):
     named.add("Latin B", "TH 14:00-16:00")
     assert named.week("Latin B").text("header .university") == "St. <Mary>, Tunja"
     assert "X-WR-CALNAME:Latin B · St. <Mary>\\, Tunja\r\n" in named.get("/semana.ics", grupo="Latin B").text
+
+
+def test_section_without_a_meeting_this_week_names_its_next_one(campus):
+    campus.add("Late A", "TU 08:00-09:00", weeks=0b1000000)
+    assert campus.week("Late A", "Latin B").texts("#sections li > span") == [
+        "Late A Next meets on Tuesday, April 6",
+        "Latin B",
+    ]
+
+
+def test_renamed_section_keeps_its_exam_and_its_place_in_the_timetable(campus):
+    campus.correct(amendments=(Amendment(1, "Botany A", name="Plants A"),))
+    campus.add("Botany A", transaction_id="exam", dates=(("2027-03-11", 600, 660),))
+    assert meetings(campus.week("Plants A")) == meetings(campus.week("Botany A"))
+    assert len(meetings(campus.week("Plants A"))) == 2
+    assert not campus.search("plants", "Botany A").count(".add-class")
+
+
+def test_course_has_the_title_of_its_last_section_even_if_that_does_not_match(campus):
+    for group, title in (("A", "Ferns"), ("B", "Mosses")):
+        campus.add(f"Topics {group}", "TU 08:00-09:00", details=(("title", title),))
+    assert campus.search("mosses").texts("#schedules li") == ["Topics Mosses"]
+    results = campus.search("ferns")
+    assert (results.texts("#classes p a"), results.count("#schedules")) == (["Topics A"], 0)
+
+
+def test_week_shows_only_the_changes_since_publication(campus):
+    before = meetings(campus.week("Latin B"))
+    campus.publish(False)
+    campus.move("Latin B", "A2", "A3", on("2027-03-11"))
+    campus.undo()
+    campus.add("Drawing A", "TH 08:00-09:00")
+    campus.move("Drawing A", "A1", "A2", on("2027-03-11"))
+    campus.publish()
+    assert meetings(campus.week("Latin B", "Drawing A")) == ["Drawing A, 8:00–9:00, A2", *before]
+    campus.move("Latin B", "A2", "A3", on("2027-03-11"))
+    assert meetings(campus.week("Latin B")) == ["Latin B, 14:00–16:00, A3 instead of A2, Classics C"]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator
 
 from projections.rooms.domain.name_matching import normalize_name
-from projections.rooms.domain.periods import Times
+from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CLOSED, CONFIRMED, DENIED, RequestHistory
 from projections.rooms.planning.row_dates import is_short_event
@@ -25,6 +25,8 @@ def section_booking_numbers(history: RequestHistory, terms: Collection[str], sec
         # Sections that only share an exam do not share their lecturers or courses.
         classes = [booking for booking in own if not is_short_booking(booking)] or own
         courses = {course for booking in classes for course in _course_names(booking)}
+        # A list goes on using the former name of a renamed section, also for its exams.
+        courses.update(booking.registered_names[0] for booking in classes if booking.requirements.name == section)
         # Another section's booking is named after that section, so it does not match the bare name of the course.
         exams = filter(is_short_booking, _bookings_named(history, exam_terms, courses))
         numbers.update(booking.number for booking in (*own, *exams))
@@ -84,39 +86,33 @@ def published_versions(history: RequestHistory, booking: Booking) -> Iterator[Bo
 
 
 def announced_denials(history: RequestHistory, bookings: Iterable[Booking]) -> dict[int, Times]:
-    """Return, by number, the meetings of those denied requests that still take place without a room.
+    """Return, by number, the meetings of those denied requests that take place without a room.
 
-    An imported list announces its sections, whereas any other denied request may never take place.
+    An imported list announces its sections, whereas any other denied request may never take place. A denial that was
+    replaced keeps its past meetings, unless the section was dismissed.
     """
     denials = list(filter(_is_announcement, bookings))
     if not denials:
         return {}
     trace = DenialTrace.around(history, denials)
-    superseded = trace.superseded_meetings()
+    superseded = trace.superseded_meetings(ignores_attempts=True)
     announced = {}
     for denial in denials:
-        attempt = _last_attempt_by_hand(trace, denial)
-        if attempt.row in trace.open_rows:
-            announced[denial.number] = Times.of(denial.hours) - superseded[attempt.row]
+        times = Times.of(denial.hours) - superseded.get(denial.row, ALWAYS)
+        if denial.dated_times(times).times and not trace.last_replacement(denial).dismissed_seq:
+            announced[denial.number] = times
     return announced
 
 
-def _is_imported_denial(booking: Booking) -> bool:
-    return booking.state == DENIED and bool(booking.requirements.origin)
+def open_announcements(history: RequestHistory, bookings: Iterable[Booking]) -> set[int]:
+    """Return the numbers of the `announced_denials` that still wait for a room."""
+    denials = list(filter(_is_announcement, bookings))
+    trace = DenialTrace.around(history, denials)
+    return {denial.number for denial in denials if trace.is_open_despite_attempts(denial)}
 
 
 def _is_announcement(booking: Booking) -> bool:
-    return _is_imported_denial(booking) and not booking.dismissed_seq
-
-
-def _last_attempt_by_hand(trace: DenialTrace, denial: Booking) -> Booking:
-    """Follow the failed attempts to find a section a room. Each replaces the denial, but students see none of them."""
-    attempt = denial
-    while (later := trace.replacements.get(attempt.number)) and later.number > attempt.number:
-        if later.state != DENIED or _is_imported_denial(later):
-            break
-        attempt = later
-    return attempt
+    return booking.state == DENIED and bool(booking.requirements.origin) and not booking.dismissed_seq
 
 
 def is_short_booking(booking: Booking) -> bool:
@@ -154,7 +150,8 @@ def make_up_numbers(history: RequestHistory, classes: Iterable[Booking]) -> set[
     """Return the approved requests that the instructors of these classes made under a class's name."""
     numbers = set[int]()
     for booking in classes:
-        for account in booking.requirements.instructors:
+        versions = map(booking.at, (booking.number, *booking.revision_seqs))
+        for account in {account for version in versions for account in version.requirements.instructors}:
             requests = history.bookings_of_owner(account)
             numbers.update(request.number for request in requests if _is_make_up_for(request, booking))
     return numbers

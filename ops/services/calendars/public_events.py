@@ -7,6 +7,7 @@ transaction id, no change of an enrollment or instructor, and no change that was
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from datetime import date
 from typing import Final
 
 from ops.services.calendars.calendar_events import CalendarEvent, dated_events_of_version, filter_events_by_room
@@ -50,9 +51,13 @@ def select_public_events(
             bookings.append(booking.at(booking.term.last_seq or history.seq))
     denials = announced_denials(history, bookings)
     scheduled = [booking for booking in bookings if has_meetings(booking) or booking.number in denials]
-    events = []
+    events: list[CalendarEvent] = []
     for booking in scheduled:
-        events += _events_of_booking(history, booking, denials.get(booking.number, ALWAYS))
+        if booking.number in denials:
+            events += _events_of_denial(history, booking, denials[booking.number])
+        else:
+            events += _events_of_booking(history, booking)
+    events.sort(key=lambda event: (event.day, event.time or (0, 0), event.uid))  # not in the order of the log
     return events if scheduled else None
 
 
@@ -61,23 +66,41 @@ def _select_room_events(history: RequestHistory, terms: Sequence[str], name: str
     events = []
     for term, rooms in rooms_by_term.items():
         for booking in bookings_with_meetings(history, history.terms[term], rooms):
-            events += filter_events_by_room(_events_of_booking(history, booking, ALWAYS), rooms)
+            events += filter_events_by_room(_events_of_booking(history, booking), rooms)
     return events if any(rooms_by_term.values()) else None
 
 
-def _events_of_booking(history: RequestHistory, booking: Booking, times: Times) -> list[CalendarEvent]:
-    """Return a booking's meetings within `times`. Each has the stamp of the last visible change to that meeting."""
+def _events_of_denial(history: RequestHistory, denial: Booking, times: Times) -> Iterator[CalendarEvent]:
+    """Yield the meetings that lack a room. Each is identified by its own time, and so never changes.
+
+    A list repeats the request whenever the enrollment changes, so nothing here may depend on the request itself.
+    """
+    calendar = denial.calendar
+    assert calendar is not None, "only a term with dates has a calendar"
+    stamp = ChangeStamp(_first_sequence(history), (calendar.first - date(1970, 1, 1)).days * _DAY_US)
+    version = build_section_version(limited_to(denial, times - denial.at(history.seq).dropped_times), stamp)
+    name_digest = short_digest(f"{denial.term.name} {version.summary}")
+    for event in dated_events_of_version("", version, calendar):
+        start, end = event.time or (0, 0)
+        yield event._replace(uid=f"{name_digest}-{event.day:%Y%m%d}-{start}-{end}")
+
+
+def _first_sequence(history: RequestHistory) -> int:
+    """Calendars state times in UTC, so each new time zone revises every meeting."""
+    return len(history.directory.earlier_time_zones)
+
+
+def _events_of_booking(history: RequestHistory, booking: Booking) -> list[CalendarEvent]:
+    """Return a booking's meetings, each with the stamp of the last visible change to that meeting."""
     section_id = _public_id(booking)
-    times -= booking.at(history.seq).dropped_times
-    # Calendars state times in UTC, so each new time zone revises every meeting.
-    first_sequence = len(history.directory.earlier_time_zones)
+    times = ALWAYS - booking.at(history.seq).dropped_times
     last_shown: dict[str, CalendarEvent] = {}
     current: dict[str, CalendarEvent] = {}
     bookings = [*_predecessors(history, booking, section_id), booking]
     for seq, version, calendar in _distinct_versions(history, bookings, times):
         # The time of day would tell how much happened in the log between two visible changes.
         day_us = history.ts_us(seq) // _DAY_US * _DAY_US
-        version = version._replace(stamp=ChangeStamp(first_sequence, day_us))
+        version = version._replace(stamp=ChangeStamp(_first_sequence(history), day_us))
         previous, current = current, {}
         for event in dated_events_of_version(section_id, version, calendar):
             if (old := last_shown.get(event.uid)) is None:

@@ -8,7 +8,7 @@ from datetime import date, timedelta
 from functools import partial
 from typing import Final, NamedTuple
 
-from ops.services.calendars.class_bookings import announced_denials, make_up_numbers
+from ops.services.calendars.class_bookings import make_up_numbers, open_announcements
 from ops.text.dates import date_in_words, meetings_in_words
 from ops.text.meeting_times import time_range_in_words
 from ops.text.room_ranges import abbreviate_room_ids
@@ -97,7 +97,8 @@ def _sections_to_add(booking: Booking, text: str) -> list[str]:
     """Put the cross-listed name that was searched first: the student's lab may have only that name."""
     if booking.owner:
         return []
-    return sorted(booking.names, key=lambda name: search_key(text) not in search_key(name))
+    names = dict.fromkeys((*booking.names, *booking.registered_names))
+    return sorted(names, key=lambda name: search_key(text) not in search_key(name))
 
 
 def _days_until(found: FoundClass, today: date) -> float:
@@ -131,7 +132,7 @@ def _visible_bookings(history: RequestHistory, bookings: list[Booking], audience
     """Drop the denials that need no room any more, and the proposals and denials that the audience may not see."""
     denials = [booking for booking in bookings if booking.state == DENIED]
     if audience.is_public:
-        visible_denials = set(announced_denials(history, denials))
+        visible_denials = open_announcements(history, denials)
     else:
         visible_denials = {history.booking(row).number for row in open_denials_among(history, denials)}
     visible = []
@@ -152,7 +153,7 @@ def _is_own(booking: Booking, audience: Audience) -> bool:
 def _describe_class(context: ScheduleContext, booking: Booking) -> FoundClass:
     translate = context.builder.translate
     times = booking.dated_times(Times.of(booking.hours))
-    has_dates = booking.state != DENIED and booking.calendar is not None and bool(booking.hours)
+    has_dates = booking.calendar is not None and bool(booking.hours)
     lines_by_day = _next_meetings(context, booking) if has_dates else {}
     day = min(lines_by_day, default=None)
     lines = [line for day_lines in lines_by_day.values() for line in day_lines]
@@ -196,7 +197,8 @@ def _describe_day(context: ScheduleContext, booking: Booking, day: date) -> Iter
     relative_days = {context.today: "search.today", context.today + timedelta(1): "search.tomorrow"}
     day_text = translate(relative_days[day]) if day in relative_days else date_in_words(day, translate, weekday=True)
     meetings_by_time = defaultdict(list)
-    for meeting in context.schedule.meetings_of_requests([booking.number], day):
+    denials = {booking.number: Times.of(booking.hours)} if booking.state == DENIED else None
+    for meeting in context.schedule.meetings_of_requests([booking.number], day, denials):
         meetings_by_time[meeting.start, meeting.end].append(meeting)
     for times, meetings in meetings_by_time.items():
         when = f"{day_text}, {time_range_in_words(*times)}"

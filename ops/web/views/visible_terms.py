@@ -72,8 +72,10 @@ class VisibleTerms:
         if term not in self._builders:
             history, map_builder = self.history, self._map_builder
             calendar = map_builder.calendar(term)
+            catalog = map_builder.catalog(term)
+            hides_drafts = self._audience.is_public
             self._builders[term] = BlockBuilder(
-                DatedSchedule(history, term, map_builder.catalog(term), calendar, self.now.date(), self.hidden),
+                DatedSchedule(history, term, catalog, calendar, self.now.date(), self.hidden, hides_drafts),
                 self._audience,
                 self._translate,
                 self.now,

@@ -119,6 +119,11 @@ class HistoryLookups(RoomOccupants):
         rules = self.rules(term, at)
         return rules is None or rules.is_published
 
+    def was_published_during(self, term: str, first_seq: int, end_seq: int) -> bool:
+        """Return whether a term was published after any event from `first_seq` on and before `end_seq`."""
+        seqs = [first_seq, *(seq for seq in self.rule_change_seqs(term) if first_seq < seq < end_seq)]
+        return any(self.is_published(term, seq) for seq in seqs)
+
     @property
     def owners(self) -> Collection[str]:
         """The requesters who have asked for a room, as `term_rules.owner_of` names them."""

@@ -127,7 +127,6 @@ def _searched_texts(booking: Booking) -> list[str]:
         booking.program,
         f"{booking.program} {requirements.title}",  # a search for courses reads these as one text
         section_name(booking.program, requirements.group),
-        *booking.registered_names,
         *requirements.further_names,
         *(text for _, text in requirements.details),
     ]

@@ -100,6 +100,7 @@ class DatedSchedule:
 
     In a term without dates, a date stands for its weekday in any week. The cost of a question depends only on the
     requests that it concerns, so a page pays for the rooms that it shows. The `hidden_terms` are left out.
+    `hides_drafts` also leaves out the former times and rooms that a meeting only had while its term was a draft.
     """
 
     def __init__(
@@ -110,6 +111,7 @@ class DatedSchedule:
         calendar: TermCalendar | None,
         today: date,
         hidden_terms: Collection[str] = (),
+        hides_drafts: bool = False,
     ) -> None:
         self.term = term
         self.catalog = catalog
@@ -118,7 +120,7 @@ class DatedSchedule:
         self._today = today
         self._position_by_room_id = {room: position for position, room in enumerate(catalog.ids)}
         self._visible_terms = {name for name in history.terms if name not in hidden_terms}
-        self._schedule_of = cache(partial(_TermSchedule, history))
+        self._schedule_of = cache(partial(_TermSchedule, history, hides_drafts))
         self._terms_by_day: dict[date, list[_TermSchedule]] = {}
 
     def booking_of(self, meeting: ScheduledMeeting) -> Booking:
@@ -179,8 +181,9 @@ class DatedSchedule:
 class _TermSchedule:
     """The meetings and closures of one term: now or, if it is closed, at its end."""
 
-    def __init__(self, history: RequestHistory, name: str) -> None:
+    def __init__(self, history: RequestHistory, hides_drafts: bool, name: str) -> None:
         self.name = name
+        self._hides_drafts = hides_drafts
         self._history = history
         self._term = history.terms[name]
         self.seq = self._term.last_seq or history.seq
@@ -258,6 +261,9 @@ class _TermSchedule:
         hours = [version.hours for version in versions]
         seen = set(booking.meetings_on(day))
         for index in reversed(range(len(versions) - 1)):
+            period = versions[index].seq, versions[index + 1].seq
+            if self._hides_drafts and not self._history.was_published_during(self.name, *period):
+                continue
             # Not `meetings_on`: the term's dates may have changed since that version.
             slots = [
                 (position, start, end)

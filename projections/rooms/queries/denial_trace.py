@@ -82,23 +82,51 @@ class DenialTrace:
             self._undone[keys[0]].append(booking)
             self._denials.append(booking)
 
-    def superseded_meetings(self) -> dict[int, Times]:
-        """Return, by row, the meetings that each denial lost to its successors or its dismissal. It keeps its past."""
+    def superseded_meetings(self, *, ignores_attempts: bool = False) -> dict[int, Times]:
+        """Return, by row, the meetings that each denial lost to its successors or its dismissal. It keeps its past.
+
+        With `ignores_attempts`, it loses none to a request by hand that was denied too.
+        """
         periods = dict[int, Times]()
         meetings = dict[int, Times]()
         for denial in reversed(self._denials):
             if (calendar := denial.calendar) is None or not denial.requirements.hours:
-                meetings[denial.row] = NEVER if denial.row in self.open_rows else ALWAYS
+                is_open = denial.row in self.open_rows
+                if ignores_attempts and not _is_attempt_by_hand(denial):
+                    is_open = self.is_open_despite_attempts(denial)
+                meetings[denial.row] = NEVER if is_open else ALWAYS
                 continue
             period = _times_from(denial, denial.dismissed_seq, calendar) if denial.dismissed_seq else NEVER
             if is_undone := denial.is_undone:
                 period = ALWAYS - _kept_by_undo(denial)
             for successor in self.successors[denial.number]:
-                period |= _period_in_force(successor, calendar) | periods.get(successor.row, NEVER)
+                period |= periods.get(successor.row, NEVER)
+                if not (ignores_attempts and _is_attempt_by_hand(successor)):
+                    period |= _period_in_force(successor, calendar)
             meetings[denial.row] = meetings_ending_in(denial.requirements, period)
             if not is_undone:  # an undo gives the meetings back to the denial that this one replaced
                 periods[denial.row] = period
         return meetings
+
+    def is_open_despite_attempts(self, denial: Booking) -> bool:
+        """Return whether a denial is open, or was only replaced by requests by hand that are still without a room."""
+        while denial.row not in self.open_rows:
+            successors = [each for each in self.successors[denial.number] if not each.is_undone]
+            if not successors or not all(map(_is_attempt_by_hand, successors)):
+                return False
+            denial = successors[-1]
+        return True
+
+    def last_replacement(self, denial: Booking) -> Booking:
+        """Return the request that now has a denial's place, which may be the denial itself."""
+        latest = denial
+        while latest.number in self.replacements and self.replacements[latest.number].number > latest.number:
+            latest = self.replacements[latest.number]
+        return latest
+
+
+def _is_attempt_by_hand(booking: Booking) -> bool:
+    return booking.state == DENIED and not booking.requirements.origin
 
 
 def section_keys(booking: Booking) -> list[tuple[str, int, str]]:

@@ -239,10 +239,7 @@ def open_denials_among(history: RequestHistory, bookings: Iterable[Booking]) -> 
 
 def replacement_of(history: RequestHistory, denial: Booking) -> Booking | None:
     """Return the request that has taken the place of a denied one, if any (see `open_denials`)."""
-    replacements = DenialTrace(_requests_that_may_replace_denials(history, denial.term.name)).replacements
-    latest = denial
-    while latest.number in replacements and replacements[latest.number].number > latest.number:
-        latest = replacements[latest.number]
+    latest = DenialTrace(_requests_that_may_replace_denials(history, denial.term.name)).last_replacement(denial)
     return None if latest is denial else latest
 
 

@@ -58,9 +58,14 @@ function update() {
   }
 }
 
-document.addEventListener("click", ({ target }) => {
+function rememberChoice({ target, button }) {
   const link = target.closest(".add-class, .remove-class, #keep");
-  if (link && (!link.matches(".remove-class") || isShown(remembered()))) remember(sectionsIn(link.href));
-});
+  if (!link || button > 1) return; // the right button only opens a menu
+  if (!link.matches(".remove-class") || isShown(remembered())) remember(sectionsIn(link.href));
+}
+
+addEventListener("click", rememberChoice);
+addEventListener("auxclick", rememberChoice);
+addEventListener("storage", update); // another tab has changed the timetable
 addEventListener("pageshow", ({ persisted }) => persisted && update());
 update();

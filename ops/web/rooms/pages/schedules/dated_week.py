@@ -33,7 +33,7 @@ from ops.web.views.schedule_context import ScheduleContext, schedule_context
 from ops.web.views.timetable_address import requested_subject
 from ops.web.views.versioned_cache import NO_CACHE, VersionedCache
 from projections.rooms.domain.catalog import Room
-from projections.rooms.history.store import RequestHistory
+from projections.rooms.history.store import CLOSED, CONFIRMED, HELD, RequestHistory
 from projections.rooms.queries.dated_schedule import RoomDay
 from projections.rooms.queries.overview import nearest_day
 
@@ -113,6 +113,7 @@ def render_week_page(
         subject={kind: names},
         classes=classes if kind == SECTION else None,
         timetable=timetable,
+        has_rooms=classes is None or _has_rooms(history, classes),
         url_without=partial(_url_without_sections, context, names),
         calendar_url=calendar_url if status == 200 else "",
         feed_url=absolute_url(request, calendar_url),
@@ -137,6 +138,12 @@ def render_week_page(
 def _needs_list_layout(columns: Sequence[DayColumn]) -> bool:
     """The grid sizes a block by its duration, which would cut off a list of rooms. Students always get the list."""
     return any(block.lanes > LANES_MAX or block.room_count > 1 for column in columns for block in column.blocks)
+
+
+def _has_rooms(history: RequestHistory, classes: ClassWeek) -> bool:
+    """A course that has no room at all has no typical week, and no file for staff to download."""
+    bookings = (history.booking_by_number(number) for subject in classes.subjects for number in subject.requests)
+    return any(booking.state in (HELD, CONFIRMED, CLOSED) or booking.past_placements for booking in bookings)
 
 
 def _url_without_sections(context: ScheduleContext, names: Sequence[str], removed: Sequence[SubjectWeek]) -> str:
