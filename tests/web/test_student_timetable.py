@@ -148,8 +148,9 @@ def test_failed_attempt_by_hand_changes_nothing_until_the_section_is_dismissed(c
     before = replies()
     campus.add("Soil A", "WE 15:00-17:00", seats=50, transaction_id="again", is_imported=False)
     assert replies() == before
+    campus.set_log_time(f"{TODAY} 09:00")
     campus.correct(dismisses=((1, "again"),))
-    assert not campus.week("Soil A").count(".entry")
+    assert campus.get("/semana", grupo="Soil A").status == 404
 
 
 def test_dismissed_draft_and_unconfirmed_requests_stay_hidden(campus):
