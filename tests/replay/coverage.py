@@ -55,6 +55,8 @@ CONSTANTS = {
     "stamp: Attribution.role": "it is logged only as the actor",
     "history: Attribution.role": "it is logged only as the actor",
     "history: RequestHistory.zone": "a snapshot omits it",
+    "history: NameIndex._indexes": "a snapshot omits it",
+    "history: NameIndex._writer": "a snapshot omits it",
     "state: Hold.ended": "a snapshot has only active holds",
     "state: Holds._ended_count": "a snapshot has only active holds",
     "state: Holds._total_extension_us": "a snapshot adds it to each deadline",
