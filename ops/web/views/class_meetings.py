@@ -25,7 +25,7 @@ class NextMeeting(NamedTuple):
         return self.day, self.block.start
 
 
-class _Requests(NamedTuple):
+class _ClassRequests(NamedTuple):
     """The numbers of some requests, and the meetings of the denied ones among them that take place without a room."""
 
     numbers: Collection[int]
@@ -87,7 +87,7 @@ class ClassMeetings:
         return min(firsts, key=lambda meeting: meeting.start, default=None)
 
     def _coming_meetings(
-        self, builder: BlockBuilder, requests: _Requests, days: Iterator[date]
+        self, builder: BlockBuilder, requests: _ClassRequests, days: Iterator[date]
     ) -> Iterator[NextMeeting]:
         now = self._today, 60 * self._terms.now.hour + self._terms.now.minute
         for day in days:
@@ -102,7 +102,7 @@ class ClassMeetings:
             return True
         return calendar.first <= week[-1] and week[0] <= calendar.last
 
-    def _find_requests(self, terms: Collection[str]) -> _Requests:
+    def _find_requests(self, terms: Collection[str]) -> _ClassRequests:
         history = self._terms.history
         if self._kind == PROGRAM:
             numbers = course_booking_numbers(history, terms, self.name)
@@ -113,9 +113,9 @@ class ClassMeetings:
             for term in terms:
                 candidates = history.candidates_by_text(term, self.name)
                 numbers.update(booking.number for booking in candidates if self.name in instructor_names(booking))
-        return _Requests(numbers, announced_denials(history, map(history.booking_by_number, numbers)))
+        return _ClassRequests(numbers, announced_denials(history, map(history.booking_by_number, numbers)))
 
-    def _first_days(self, requests: _Requests, start: date, *, is_forward: bool) -> Iterator[date]:
+    def _first_days(self, requests: _ClassRequests, start: date, *, is_forward: bool) -> Iterator[date]:
         """Yield the first date with a meeting in each term, searching forward or backward from `start`."""
         for builder, term_requests, days in self._days_by_term(requests, start, is_forward=is_forward):
             for day in days:
@@ -124,8 +124,8 @@ class ClassMeetings:
                     break
 
     def _days_by_term(
-        self, requests: _Requests, start: date, *, is_forward: bool
-    ) -> Iterator[tuple[BlockBuilder, _Requests, Iterator[date]]]:
+        self, requests: _ClassRequests, start: date, *, is_forward: bool
+    ) -> Iterator[tuple[BlockBuilder, _ClassRequests, Iterator[date]]]:
         """Yield the builder and the requests of each term that has dates, with its days from `start` on or back."""
         numbers_by_term = defaultdict(list)
         for number in requests.numbers:
@@ -140,7 +140,7 @@ class ClassMeetings:
                 days = _days_from(min(start, calendar.last), calendar.first, step=-1)
             yield builder, requests._replace(numbers=numbers), days
 
-    def _meets_on(self, schedule: DatedSchedule, requests: _Requests, day: date) -> bool:
+    def _meets_on(self, schedule: DatedSchedule, requests: _ClassRequests, day: date) -> bool:
         builder = self._terms.builder(schedule.term)
         return bool(builder.visible_meetings(requests.meetings_on(schedule, day)))
 

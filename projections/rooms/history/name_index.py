@@ -10,14 +10,11 @@ import os
 import threading
 from array import array
 from collections.abc import Callable, Iterable
-from typing import TYPE_CHECKING
 
 from projections.rooms.domain.name_matching import search_key, search_words
 from projections.rooms.domain.requirements import section_name
 from projections.rooms.history.booking import Booking
-
-if TYPE_CHECKING:
-    from projections.rooms.history.lookups import HistoryLookups
+from projections.rooms.history.columns import RequestColumns
 
 _KeysOf = Callable[[Booking], list[str]]
 
@@ -30,34 +27,39 @@ class _TermIndex:
         self.rows_by_key: dict[str, array[int]] = {}
         self._keys_of = keys_of
 
-    def add_new_events(self, history: HistoryLookups, term: str) -> None:
-        for row in sorted(self._corrected_rows(history, term)):
-            for key in self._keys_of(history.booking(row)):
+    def add_new_events(self, history: RequestColumns, term: str) -> None:
+        for row in self._corrected_rows(history, term):
+            for key in self._keys_of(Booking(history, row, history.seq)):
                 if row not in self.rows_by_key.get(key, ()):
                     self._add(key, row)
         keys_by_request: dict[tuple[int, int, int], list[str]] = {}
-        for booking in history.bookings(term, after=self.seq):
-            row = booking.row
+        for row in self._new_rows(history, term):
             # Many rows may be equal requests. A corrected one also has the names of its earlier versions.
             request = history.asker[row], history.wish[row], row if row in history.versions else -1
             if request not in keys_by_request:
-                keys_by_request[request] = self._keys_of(booking)
+                keys_by_request[request] = self._keys_of(Booking(history, row, history.seq))
             for key in keys_by_request[request]:
                 self._add(key, row)
         self.seq = history.seq
 
-    def outdated_rows(self, history: HistoryLookups, term: str) -> set[int]:
-        """Return the rows whose keys may be missing, because they are newer than the index or were corrected since."""
-        new_rows = (booking.row for booking in history.bookings(term, after=self.seq))
-        return self._corrected_rows(history, term).union(new_rows)
+    def outdated_rows(self, history: RequestColumns, term: str) -> set[int]:
+        """Return the rows whose keys may be missing."""
+        return {*self._corrected_rows(history, term), *self._new_rows(history, term)}
 
-    def _corrected_rows(self, history: HistoryLookups, term: str) -> set[int]:
-        rows = set[int]()
-        if self.seq:
-            for seq in range(self.seq + 1, len(history.subjects) + 1):  # the event being applied has no subject yet
-                rows.update(history.rows_at(seq))
+    def _new_rows(self, history: RequestColumns, term: str) -> list[int]:
+        if (term_history := history.terms.get(term)) is None:
+            return []
+        first = history.row_count_until(max(self.seq, term_history.opened_seq))
+        # `result` lacks a request that another thread has only begun to add.
+        end = min(history.row_count_until(term_history.closed_seq or history.seq), len(history.result))
+        return [row for row in range(first, end) if history.term_of(row) == term]
+
+    def _corrected_rows(self, history: RequestColumns, term: str) -> list[int]:
+        """Return the indexed rows that have been corrected since."""
         indexed_count = history.row_count_until(self.seq)
-        return {row for row in rows if row < indexed_count and row in history.versions and history.term_of(row) == term}
+        versions_by_row = history.versions.copy()  # another thread may add one
+        rows = (row for row, versions in versions_by_row.items() if versions[-1].seq > self.seq)
+        return [row for row in rows if row < indexed_count and history.term_of(row) == term]
 
     def _add(self, key: str, row: int) -> None:
         self.rows_by_key.setdefault(key, array("I")).append(row)
@@ -77,13 +79,13 @@ class NameIndex:
     def assign_to_current_thread(self) -> None:
         self._writer = _current_thread()
 
-    def rows_by_name(self, history: HistoryLookups, term: str, names: Iterable[str]) -> set[int]:
+    def rows_by_name(self, history: RequestColumns, term: str, names: Iterable[str]) -> set[int]:
         index, rows = self._index_and_outdated_rows(history, term, _all_names)
         for name in names:
             rows.update(index.rows_by_key.get(name, ()))
         return rows
 
-    def rows_by_text(self, history: HistoryLookups, term: str, text: str) -> set[int]:
+    def rows_by_text(self, history: RequestColumns, term: str, text: str) -> set[int]:
         index, rows = self._index_and_outdated_rows(history, term, _searched_texts)
         keys = list(index.rows_by_key)  # a copy, because the writer may add one
         for word in search_words(text):
@@ -93,7 +95,7 @@ class NameIndex:
         return rows
 
     def _index_and_outdated_rows(
-        self, history: HistoryLookups, term: str, keys_of: _KeysOf
+        self, history: RequestColumns, term: str, keys_of: _KeysOf
     ) -> tuple[_TermIndex, set[int]]:
         index = self._indexes.get((term, keys_of)) or _TermIndex(keys_of)
         if self._writer != _current_thread():
