@@ -60,7 +60,7 @@ class ScheduleContext(NamedTuple):
 
     @property
     def cache_key(self) -> Hashable:
-        """What distinguishes the contexts of one audience at one moment."""
+        """A key for cached page parts. It omits the audience and the time, so a cache must not mix those."""
         return self.day, self.term, self.term_parameter, self.builder.links_name_dates, self.builder.translate.language
 
     def week_of(self, day: date) -> tuple[date, ...]:

@@ -113,7 +113,7 @@ def render_week_page(
         subject={kind: names},
         classes=classes if kind == SECTION else None,
         timetable=timetable,
-        has_rooms=classes is None or _has_rooms(history, classes),
+        has_rooms=partial(_has_rooms, history, classes) if classes else None,
         url_without=partial(_url_without_sections, context, names),
         calendar_url=calendar_url if status == 200 else "",
         feed_url=absolute_url(request, calendar_url),

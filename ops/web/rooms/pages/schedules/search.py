@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from functools import lru_cache, partial
 from typing import Final, NamedTuple
-from urllib.parse import quote_plus
 
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
@@ -38,7 +37,7 @@ class Subject(NamedTuple):
 
 
 class SearchResults(NamedTuple):
-    """What matches a text. If `redirect_url` is set, the text names one schedule, which is shown instead."""
+    """The results of a search. `redirect_url` is set if the text is the name of one schedule."""
 
     redirect_url: str
     classes: Sequence[FoundClass] = ()
@@ -68,8 +67,11 @@ def render_search_page(
     results = cache.get(("search", context.cache_key, text, wants_schedule), find_results)
     if results.redirect_url:
         return RedirectResponse(results.redirect_url, 303)
-    # Without a date, the timetable's address follows the calendar.
-    timetable_url = url_with_query(audience.week_path, {"periodo": context.term_parameter, SECTION: timetable})
+
+    def timetable_url(*added: str) -> str:
+        # Without a date, the address follows the calendar.
+        return url_with_query(audience.week_path, {"periodo": context.term_parameter, SECTION: (*timetable, *added)})
+
     return render_template(
         request,
         "rooms/search.html",
@@ -78,14 +80,10 @@ def render_search_page(
         search_text=text,
         results=results,
         timetable=timetable,
-        timetable_url=timetable_url,
+        timetable_url=timetable_url(),
         is_timetable_full=len(timetable) == SECTIONS_MAX,
-        add_url=partial(_url_with_section, timetable_url),
+        add_url=timetable_url,
     )
-
-
-def _url_with_section(timetable_url: str, section: str) -> str:
-    return f"{timetable_url}{'&' if '?' in timetable_url else '?'}{SECTION}={quote_plus(section)}"
 
 
 def _find_results(
