@@ -47,6 +47,9 @@ VERBS = {
     ),
     "approve": _LazyCommand("ops.commands.rooms.bookings.answer:approve", "Approve lecturers' pending requests."),
     "reject": _LazyCommand("ops.commands.rooms.bookings.answer:reject", "Reject pending requests, with a reason."),
+    "settle": _LazyCommand(
+        "ops.commands.rooms.imports.settle:settle", "Decide about a row that an import did not apply."
+    ),
     "dismiss": _LazyCommand(
         "ops.commands.rooms.bookings.dismiss:dismiss", "Remove a denied request from the pending decisions."
     ),
@@ -118,6 +121,7 @@ SECTIONS = {
         "undo-import",
         "release",
         "dismiss",
+        "settle",
         "room",
     ),
     "Look up and audit": ("allocations", "program", "explain", "replay", "audit", "log"),

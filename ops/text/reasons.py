@@ -15,6 +15,9 @@ HOURS_CHANGED: Final = "its hours were changed"
 ROW_MISSING: Final = "its row is no longer in the list"
 MOVED_FOR_LIST: Final = "to make room for the sections of a list"
 IMPORT_UNDONE: Final = "the import was undone"
+ROW_NOT_APPLIED: Final = "an import updated the question about its row"
+KEPT_MINE: Final = "the booking's values were chosen over the list's"
+USED_LIST: Final = "the list's values were chosen"
 FREE_ROOM_BOOKED: Final = "a room became free"
 REVOKED: Final = "revoked"
 SIGNED_OUT: Final = "signed out"
@@ -26,6 +29,9 @@ _OWN_REASONS: Final = {
     ROW_CHANGED: "story.row_changed",
     HOURS_CHANGED: "story.hours_changed",
     ROW_MISSING: "story.row_missing",
+    ROW_NOT_APPLIED: "story.row_not_applied",
+    KEPT_MINE: "story.kept_mine",
+    USED_LIST: "story.used_list",
     MOVED_FOR_LIST: "story.moved_for_list",
     FREE_ROOM_BOOKED: "story.free_room_booked",
     IMPORT_UNDONE: "story.import_undone",

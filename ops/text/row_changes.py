@@ -18,6 +18,7 @@ from projections.rooms.commands import ACCEPTED, DENIED, Result
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.planning.import_check import CheckRule, Violation
+from projections.rooms.planning.matching.comparison_results import Conflict
 from projections.rooms.planning.matching.row_changes import DETAILS, NEEDS, ROOMS, SECTIONS, TIMES, FieldChange
 from projections.rooms.planning.preview_results import PreviewRow
 from projections.rooms.planning.solver.plan_types import Unassigned
@@ -89,12 +90,19 @@ def reason_in_words(
     bookings = allocations_in_words(row.former, calendar, translate)
     if row.violation is not None:
         return _violation_in_words(row.violation, translate)
+    if row.conflict == Conflict.CORRECTED and (conflicts := [each for each in row.changes if each.is_conflict]):
+        return "; ".join(_conflict_in_words(each, calendar, translate) for each in conflicts)
     if row.conflict is not None:
         return translate(f"imports.conflicts.{row.conflict}", bookings=bookings, room=row.wish.room)
     if row.is_released or result is None or result.status == ACCEPTED:
         return translate("imports.reasons.released")
     cause = _cause_in_words(row, result, shortage, translate)
     return translate("imports.reasons.kept", cause=cause, bookings=bookings) if row.is_refused and bookings else cause
+
+
+def _conflict_in_words(change: FieldChange, calendar: TermCalendar | None, translate: Translations) -> str:
+    words = change_in_words(change, calendar, translate)
+    return translate("imports.conflicts.field", label=words.label, kept=words.before, listed=words.after)
 
 
 def _violation_in_words(violation: Violation, translate: Translations) -> str:

@@ -80,8 +80,16 @@ _ORIGIN_FACTS: Final = (
     "beside_classes", "dates", "first", "hours", "id", "last", "members", "needs", "replaces", "room", "room_counts",
     "rooms_kept", "seats", "series", "sources", "weeks",
 )  # fmt: skip
+_ORIGIN_DIGESTS: Final = ("#", "accounts", "meanings", "question_digests")
+# These name no person. But release 0.10.0 takes every unknown key for free text, and its event digests must stay equal.
+_ORIGIN_TEXTS: Final = ("answer", "question", "unfinished")
 _ORIGIN: Final = ByKey(
-    {**dict.fromkeys(_ORIGIN_FACTS, NOT_PERSONAL), "name": TITLE, "#": DIGEST, "accounts": DIGEST, "meanings": DIGEST},
+    {
+        **dict.fromkeys(_ORIGIN_FACTS, NOT_PERSONAL),
+        **dict.fromkeys(_ORIGIN_DIGESTS, DIGEST),
+        **dict.fromkeys(_ORIGIN_TEXTS, TEXT),
+        "name": TITLE,
+    },
     default=TEXT,
 )
 

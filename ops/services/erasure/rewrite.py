@@ -21,6 +21,7 @@ from ops.services.erasure.mentions import MentionIndex
 from ops.services.erasure.person import PersonEraser
 from projections.rooms import events
 from projections.rooms.directory.events import ErasureOrdered, ImportAnswersSaved, MailPositionSaved, SubjectBound
+from projections.rooms.domain.origin import PERSONAL_DIGESTS
 from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RequestHistory
@@ -82,6 +83,8 @@ class LogRewriter:
             matching.update(self._erasers)
         elif field.data_class is not DIGEST:
             matching.update(self.mentions.find_orders(text))
+        elif field.key == PERSONAL_DIGESTS:  # the log has no value to compare them with; the next import asks again
+            return ""
         elif field.key:
             matching.update(*(self._orders_by_key.get(digest, ()) for digest in text.split(" ")))
         elif field.record is not SubjectBound:  # nothing tells whom a list or an API call named

@@ -29,7 +29,7 @@ from ops.services.imports.continuation import export_digest, import_digest
 from ops.services.imports.errors import FacultyUnreachable, ImportInterrupted, ImportRefused
 from ops.services.imports.preview_mismatches import PreviewMismatch
 from ops.services.server_requests import is_unanswered, refusal_error
-from ops.text.reasons import IMPORT_UNDONE, MOVED_FOR_LIST, ROW_CHANGED, ROW_MISSING
+from ops.text.reasons import IMPORT_UNDONE, MOVED_FOR_LIST, ROW_CHANGED, ROW_MISSING, ROW_NOT_APPLIED
 from ops.text.room_ranges import abbreviate_room_ids
 from projections.rooms.commands import ACCEPTED, OVERTAKEN, RELEASED, UNAVAILABLE, CorrectPlacements, Result
 from projections.rooms.directory.commands import INVALID_GRANT, SUPERSEDED
@@ -293,6 +293,27 @@ class BulkSubmission:
                 self._apply_moves(stops_on_signals)
         self.is_halted = (self._should_halt or is_stalled) and bool(self.unresolved_requests or self._moves)
 
+    def record_questions(self) -> None:
+        """Log the preview's questions, once all else is sent. Raise like `send`."""
+        own_seq = max(self.last_seq, self.preview.seq)
+        for correction in self.preview.questions:
+            correction = correction._replace(read_seq=correction.read_seq or own_seq)
+            if not self._record_question(correction) and len(correction.amendments) > 1:
+                # Someone has changed one of the bookings. The next import asks about that one.
+                for amendment in correction.amendments:
+                    self._record_question(correction._replace(amendments=(amendment,)))
+
+    def _record_question(self, correction: CorrectPlacements) -> bool:
+        principal = self._principal_for_faculty(correction.amendments[0].faculty_id)
+        command = correction._replace(
+            transaction_id=str(uuid4()),
+            term=self._term,
+            actor=str(principal),
+            reason=ROW_NOT_APPLIED,
+            since=self._first_day,
+        )
+        return not isinstance(self._ask_primary(correction_request(command), principal, is_attributed=False), Res)
+
     def _require_keys(self) -> None:
         """Raise KeysError before anything changes if a key is missing."""
         if self._sender.caller.key is not None:
@@ -307,9 +328,12 @@ class BulkSubmission:
     def _principal_for_faculty(self, faculty_id: int) -> Principal:
         return self._operator_principal or principals.faculty(faculty_id)
 
-    def _ask_primary(self, request: RegistrarRequest, principal: Principal) -> RegistrarAnswer:
+    def _ask_primary(
+        self, request: RegistrarRequest, principal: Principal, *, is_attributed: bool = True
+    ) -> RegistrarAnswer:
         """Send a command to the servers and return the reply. Raise OperationError if there is none, or KeysError."""
-        answer = self._sender.send(request._replace(attribution=self._attribution), principal)
+        attribution = self._attribution if is_attributed else None
+        answer = self._sender.send(request._replace(attribution=attribution), principal)
         _require_accepted_import(answer)
         if isinstance(answer, Res) and is_unanswered(answer):
             raise ImportInterrupted(str(answer.reason), UNREACHABLE)

@@ -24,6 +24,7 @@ def import_digest(requests: Iterable[ImportedRequest], options: ImportOptions) -
     choices = options._asdict() | {"since": options.since == WHOLE_TERM, "overruled": sorted(options.overruled)}
     if not options.spread:  # release 0.7.0 lacks the option
         del choices["spread"]
+    del choices["answers"]  # a retry finds them in the log
     digest = sha256(ascii(choices).encode())
     for request in requests:
         # Release 0.7.0 lacks CALENDAR_DATES, and may have made the first attempt.

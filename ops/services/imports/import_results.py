@@ -66,6 +66,7 @@ class RowResult(NamedTuple):
     - `taken_dates`: if this import gives it a nearly free room, that room and the exceptions, in words
     - `unplaced`: its booking's coming meetings without a room
     - `newly_unplaced_count`: how many of them this import leaves without a room
+    - `is_dismissed`: it was denied before, and someone has dismissed the denial
     """
 
     kind: RowKind
@@ -89,6 +90,7 @@ class RowResult(NamedTuple):
     taken_dates: str = ""
     unplaced: Sequence[Occurrence] = ()
     newly_unplaced_count: int = 0
+    is_dismissed: bool = False
 
     @property
     def all_notes(self) -> list[str]:
@@ -248,6 +250,7 @@ class ImportReport:
             taken_dates_in_words(dated.usual_room, dated.taken_dates, self._translate) if dated.taken_dates else "",
             dated.unplaced,
             sum(not taken.room for taken in dated.taken_dates),
+            latest.is_dismissed,
         )
 
     def _row_with_booked_dates(self, row: PreviewRow, result: Result | Res | None, status: str) -> PreviewRow:
@@ -341,6 +344,8 @@ class ImportReport:
             yield translate("taken_dates.again", room=latest.nearly_free_room)
         for label in first.gone:
             yield translate("imports.notes.gone", label=label)
+        if first.is_kept:
+            yield translate("imports.notes.kept")
         if first.has_other_features:
             yield translate("imports.notes.other_features")
         if first.has_other_room:

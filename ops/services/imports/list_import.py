@@ -209,6 +209,8 @@ class ListImport:
         for attempt in itertools.count(1):
             unresolved_count = len(submission.unresolved_requests)
             causes = self.send_round(submission)
+            if submission.is_complete:
+                submission.record_questions()
             if submission.is_complete or submission.takes_whole_week:
                 return
             is_preview_outdated = submission.mismatches or submission.move_refusal is not None

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from itertools import chain
 
-from ops.text.reasons import HOURS_CHANGED, IMPORT_UNDONE, MOVED_FOR_LIST, ROW_CHANGED
+from ops.services.imports.edit_history import is_by_import
+from ops.text.reasons import IMPORT_UNDONE
 from projections.rooms.domain.catalog import positions_in
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
+from projections.rooms.domain.questions import Question
 from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import RequestHistory
@@ -78,6 +80,9 @@ def _after_import(sources: RoomSources, step: BookingStep) -> RoomSources:
     if named_room != _named_room(step.before) or named_room in given:
         given |= rooms & {named_room}  # a row that names the room of a move by hand ends that edit
         is_outgrown = False
+        question = Question.of(step.before.origin)
+        if question is not None and question.overruled_cause:  # the named room was chosen, but is still taken
+            sources = sources._replace(by_hand=frozenset())
     elif named_room is not None and named_room in old_rooms:
         seats = step.after.term.catalog_at(step.seq).rooms[named_room].seats
         requirements = step.after.requirements
@@ -116,7 +121,3 @@ def _named_room(booking: Booking) -> int | None:
     name = dict(booking.requirements.origin).get("room")  # parsing the whole origin is slow
     ids = booking.term.catalog.ids
     return ids.index(name) if name and name in ids else booking.term.former.get(name or "")
-
-
-def is_by_import(step: BookingStep) -> bool:
-    return step.reason in (ROW_CHANGED, HOURS_CHANGED, IMPORT_UNDONE, MOVED_FOR_LIST)

@@ -15,7 +15,8 @@ from ops.config.catalog_file import configured_catalog
 from ops.config.time_zone import configured_zone, current_moment
 from ops.lists.list_options import BookedPart, ListedBooking, TermDetails
 from ops.services.imports.continuation import continuable_imports
-from ops.services.imports.room_history import is_by_import, read_room_sources
+from ops.services.imports.edit_history import is_answer_void, is_by_import
+from ops.services.imports.room_history import read_room_sources
 from ops.services.imports.unseated_meetings import read_unseated_meetings
 from ops.services.outside_accounts import university_domains
 from ops.text.reasons import HOURS_CHANGED, IMPORT_UNDONE, ROW_CHANGED, ROW_MISSING
@@ -201,6 +202,7 @@ def _origin_of_unbooked_row(history: RequestHistory, denial: Booking, section: t
         # With the row's first values, the changes of later imports would count as changes made by hand.
         latest = booking.origin or own
         origin = latest._replace(replaces=own.replaces, room_counts=own.room_counts or booking.listed_room_counts)
+        origin = origin._replace(question=(), is_unfinished=False)
         attempts.add(booking.answered_seq)
     return origin and origin._replace(replaces=tuple(sorted(attempts.union(origin.replaces))))
 
@@ -247,6 +249,7 @@ def read_import_history(history: RequestHistory | None, term: str) -> ImportHist
         room_sources,
         cancelled_dates,
         unseated,
+        void_answers={booking.answered_seq for booking in history.revised_bookings(term) if is_answer_void(booking)},
     )
 
 

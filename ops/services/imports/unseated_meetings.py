@@ -24,7 +24,7 @@ def read_unseated_meetings(
     unseated: dict[str, MeetingsByBooking] = {}
     for booking in history.revised_bookings(term) if import_ids else ():
         # Skip bookings that were corrected after the import, because a small room may then be deliberate.
-        import_id = _import_id(history, booking.revision_seqs[-1])
+        import_id = _import_id(history, _last_change_seq(booking))
         if import_id in import_ids and (times := _unseated_times(history, booking, import_id)):
             unseated.setdefault(import_id, {})[booking.key] = times
     for import_id, bookings in unseated.items():
@@ -32,6 +32,11 @@ def read_unseated_meetings(
         vacated = _times_vacated_after(history, term, last_seq)
         unseated[import_id] = {key: times - vacated for key, times in bookings.items()}
     return unseated
+
+
+def _last_change_seq(booking: Booking) -> int:
+    changes = (seq for seq in reversed(booking.revision_seqs) if not booking.step_at(seq).changes_only_question)
+    return next(changes, booking.revision_seqs[-1])
 
 
 def _import_id(history: RequestHistory, seq: int) -> str:

@@ -37,8 +37,16 @@ KEPT, NOT_KEPT, KEPT_LATER = "yes", "no", "later"
 that only a new room moves the booking.
 """
 
+QUESTION, PERSONAL_DIGESTS, ANSWER = QUESTION_KEYS = "question", "question_digests", "answer"
+"""The keys under which a `Question` is stored."""
 
-@added_fields("name", "room", "room_counts", later=[("accounts",), ("meanings", "sources"), ("rooms_kept",)])
+
+@added_fields(
+    "name",
+    "room",
+    "room_counts",
+    later=[("accounts",), ("meanings", "sources"), ("rooms_kept",), ("question", "is_unfinished")],
+)
 class Origin(NamedTuple):
     """The key and the values of a row, as of its last import. It is stored as `Requirements.origin`.
 
@@ -54,6 +62,8 @@ class Origin(NamedTuple):
     - `meanings`: the kinds of meaning that the user gave the row's values, and a digest of their weeks and texts
     - `sources`: if it has meanings, the keys of the sections that the row names without them
     - `rooms_kept`: whether the list's rooms were kept; empty below format level 6
+    - `question`: the stored form of a `Question`, if an import could not apply the row
+    - `is_unfinished`: the row has returned to its list, and its new booking does not have all the old one's edits yet
     """
 
     times: Requirements
@@ -72,6 +82,8 @@ class Origin(NamedTuple):
     meanings: tuple[str, ...] = ()
     sources: tuple[str, ...] = ()
     rooms_kept: str = ""
+    question: NamedTexts = ()
+    is_unfinished: bool = False
 
     @property
     def has_kept_rooms(self) -> bool:
@@ -115,6 +127,8 @@ class Origin(NamedTuple):
             "meanings": " ".join(self.meanings),
             "sources": " ".join(self.sources),
             "rooms_kept": self.rooms_kept,
+            "unfinished": "yes" if self.is_unfinished else "",
+            **dict(self.question),
         }
         details = ((_DETAIL + name, text) for name, text in self.details)
         return tuple(sorted(pair for pair in (*texts.items(), *_format_time_fields(self.times), *details) if pair[1]))
@@ -152,9 +166,16 @@ class Origin(NamedTuple):
                 tuple(get("meanings", "").split()),
                 tuple(get("sources", "").split()),
                 get("rooms_kept", ""),
+                question_texts(origin) if QUESTION in texts else (),
+                "unfinished" in texts,
             )
         except (KeyError, ValueError):
             return None
+
+
+def question_texts(origin: NamedTexts) -> NamedTexts:
+    """Return the part of a stored origin that holds a question and its answer."""
+    return tuple(pair for pair in origin if pair[0] in QUESTION_KEYS)
 
 
 def short_digest(text: str) -> str:

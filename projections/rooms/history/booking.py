@@ -12,7 +12,7 @@ from projections.rooms.domain.ended_meetings import with_altered_past
 from projections.rooms.domain.headcount import times_without_room, uses_headcount
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.moment import meetings_after
-from projections.rooms.domain.origin import Origin
+from projections.rooms.domain.origin import Origin, question_texts
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.placements import Placements, selection_of
 from projections.rooms.domain.requirements import (
@@ -157,6 +157,11 @@ class Booking:
     @property
     def origin(self) -> Origin | None:
         return Origin.from_stored(self.requirements.origin)
+
+    @property
+    def has_question(self) -> bool:
+        """Whether an import has recorded that it could not apply its row. The question may have an answer."""
+        return bool(question_texts(self.requirements.origin))
 
     @property
     def replaced_bookings(self) -> list[Booking]:
@@ -436,6 +441,15 @@ class BookingStep(NamedTuple):
         # A faculty process accepts an import's proposal without an attribution.
         attribution = self.after.history.attribution(self.after.number if self.kind == "Confirmed" else self.seq)
         return attribution.import_id or None if attribution else None
+
+    @property
+    def changes_only_question(self) -> bool:
+        """Whether it asks, answers or removes an import's question, and changes nothing but the origin."""
+        old = self.before.requirements
+        new = self.after.requirements
+        if question_texts(old.origin) == question_texts(new.origin):
+            return False
+        return old._replace(origin=new.origin) == new and self.before.placements == self.after.placements
 
     @property
     def moves(self) -> list[MoveRecord]:

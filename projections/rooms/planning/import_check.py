@@ -71,12 +71,14 @@ class Violation(NamedTuple):
 class CheckedRow(NamedTuple):
     """A row as it is listed, with its sections.
 
-    `changed_keys` are the bookings that it is to change or replace. It is None if the row sends nothing.
+    `changed_keys` are the bookings that it is to change or replace. It is None if the row sends nothing. `replaces`
+    means that a person has let the list win the row's conflict, which waives the same rules as `--replace`.
     """
 
     request: ImportedRequest
     sections: Sequence[SectionKey]
     changed_keys: Collection[_RequestKey] | None
+    replaces: bool = False
 
 
 class StoppedSection(NamedTuple):
@@ -133,6 +135,7 @@ class ImportCheck:
                 # A denied row is reported, and waits under Today, so its meetings are not lost silently.
                 if booking and (booking.stored.is_active or (booking.is_denied and key in row_keys)):
                     after.append(booking)
+            is_waived = any(self._rows[index].replaces for index in indexes)
             check = _SectionCheck(
                 name=section[1],
                 rows=[self._rows[index].request for index in indexes],
@@ -140,7 +143,7 @@ class ImportCheck:
                 denials=[booking for booking in before if booking.is_denied],
                 after=[booking for booking in after if section[1] in booking.stored.names],
                 missing_keys=self._missing_keys,
-                options=self._options,
+                options=self._options._replace(replaces=True) if is_waived else self._options,
                 term=self._term,
                 free_rooms=list(filter(None, (self._free_before, free_after))),
             )

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import NamedTuple
 
+from projections.rooms.domain.questions import Question
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.planning.term_bookings import ImportHistory
 
@@ -15,7 +16,7 @@ from projections.rooms.planning.term_bookings import ImportHistory
     "adopts",
     "overruled",
     "releases_missing",
-    later=[("is_past_locked",), ("over_capacity",), ("spread",)],
+    later=[("is_past_locked",), ("over_capacity",), ("spread",), ("answers",)],
 )
 class ImportOptions(NamedTuple):
     """The user's choices for an import.
@@ -35,6 +36,7 @@ class ImportOptions(NamedTuple):
     is_past_locked: Set by the preview if the term's rules make every row begin today.
     over_capacity: The indexes of the rows that keep the rooms that they name although those have too few seats.
     spread: Give each new row for one date as many classrooms as its size needs.
+    answers: The answers that were given in a preview, each with its booking's faculty id and transaction id.
     """
 
     again: bool = False
@@ -51,6 +53,7 @@ class ImportOptions(NamedTuple):
     is_past_locked: bool = False
     over_capacity: frozenset[int] = frozenset()
     spread: bool = False
+    answers: tuple[tuple[tuple[int, str], Question], ...] = ()
 
     @property
     def changes_bookings(self) -> bool:

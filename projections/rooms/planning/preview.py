@@ -25,6 +25,7 @@ from projections.rooms.planning.trial.booking_changes import BookingChanges, wit
 from projections.rooms.planning.trial.dry_run import DryRun
 from projections.rooms.planning.trial.partial_rooms import rows_with_nearly_free_rooms, rows_with_partial_rooms
 from projections.rooms.planning.trial.preview_rows import RowPreparer
+from projections.rooms.planning.trial.questions import with_questions
 from projections.rooms.planning.trial.room_details import (
     count_allocated_rooms,
     count_crowded,
@@ -121,12 +122,18 @@ class ImportPreview:
             preview = try_import()
             stopped = check.find_violations([row.wish.key for row in preview.rows])
             if stopped_sections.issuperset(stopped):
-                return _with_violations(preview, comparison, violations)
+                return self._finish(preview, term, comparison, violations)
             stopped_sections.update(stopped)
             violations |= stop_sections(requests, comparison, stopped)
             self._dry_run = restore()
             self._apply_term_rules(self._dry_run.term(term), options, context)
-        return _with_violations(try_import(), comparison, violations)
+        return self._finish(try_import(), term, comparison, violations)
+
+    def _finish(
+        self, preview: ListPreview, term: str, comparison: ListComparison, violations: Mapping[int, Violation]
+    ) -> ListPreview:
+        preview = _with_violations(preview, comparison, violations)
+        return with_questions(self._dry_run, term, preview, comparison)
 
     def _start_check(
         self,
@@ -143,6 +150,7 @@ class ImportPreview:
             return None
         missing = comparison.missing if options.releases_missing else ()
         rows = rows_to_check(requests, comparison, releases=bool(missing))
+        options = options._replace(overruled=frozenset(comparison.answers.overruled))
         check = ImportCheck(self._dry_run.state, open_term, outcomes, options, context.history, rows, missing)
         return check if check.is_needed else None
 
@@ -209,6 +217,8 @@ class ImportPreview:
             rows |= rows_with_nearly_free_rooms(dry_run, open_term, rows)
         rows |= rows_with_held_rooms(dry_run, open_term, rows)
         rows |= rows_with_clashes(dry_run, open_term, rows, preview.withdrawn_bookings, outcomes, context.history)
+        for index in comparison.answers.kept_rows:
+            rows[index] = rows[index]._replace(is_kept=True)
         for index, row in enumerate(comparison.rows):
             if row.same_as is not None:
                 rows[index] = _as_cross_listed_member(rows[index].wish, rows[row.same_as])

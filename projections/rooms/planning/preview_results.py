@@ -12,6 +12,7 @@ from projections.rooms.domain.clashes import Clash
 from projections.rooms.domain.date_scope import date_scope, is_term_over
 from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.questions import Question
 from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
 from projections.rooms.domain.taken_dates import Substitute
 from projections.rooms.domain.taken_dates import TakenDate as TakenDate
@@ -37,6 +38,13 @@ class UnpairedBooking(NamedTuple):
     is_denied: bool
 
 
+class RowQuestion(NamedTuple):
+    """A row's question, and the faculty id and transaction id of the booking that holds it."""
+
+    key: tuple[int, str]
+    question: Question
+
+
 @added_fields(
     "seq",
     "changes",
@@ -55,6 +63,7 @@ class UnpairedBooking(NamedTuple):
         ("unseated",),
         ("violation",),
         ("elsewhere", "usual_room", "taken_dates", "unplaced", "nearly_free_room"),
+        ("question", "is_kept", "is_replaced_in_part", "is_dismissed"),
     ],
 )
 class PreviewRow(NamedTuple):
@@ -91,6 +100,10 @@ class PreviewRow(NamedTuple):
     taken_dates: If this import gives it a nearly free room, the coming meetings for which that room is taken.
     unplaced: Its booking's coming meetings without a room, whatever the cause.
     nearly_free_room: For an earlier denial that is not tried again, a room that it would get for most meetings.
+    question: What the import asks about a row that it cannot apply, if a booking can hold the question.
+    is_kept: Whether it differs from its booking, but someone has answered that the booking stays as it is.
+    is_replaced_in_part: Whether it gets a new booking, although a field of that one is in conflict.
+    is_dismissed: Whether it was denied before, and someone has dismissed the denial.
     """
 
     wish: ImportedRequest
@@ -131,6 +144,10 @@ class PreviewRow(NamedTuple):
     taken_dates: Sequence[TakenDate] = ()
     unplaced: Sequence[Occurrence] = ()
     nearly_free_room: str = ""
+    question: RowQuestion | None = None
+    is_kept: bool = False
+    is_replaced_in_part: bool = False
+    is_dismissed: bool = False
 
     @property
     def request(self) -> ImportedRequest:
@@ -140,7 +157,7 @@ class PreviewRow(NamedTuple):
     @property
     def replaced_allocations(self) -> Sequence[SupersededAllocation]:
         """The allocations to release once the row has its rooms, if changed rows replace theirs."""
-        former = () if self.conflict else self.former
+        former = () if self.conflict and not self.is_replaced_in_part else self.former
         return [allocation for allocation in former if allocation.transaction_id != self.wish.transaction_id]
 
     @property
@@ -151,7 +168,7 @@ class PreviewRow(NamedTuple):
     @property
     def has_change_to_apply(self) -> bool:
         """Whether it differs from its bookings, and a conflict does not hold back the whole change."""
-        return bool(self.former) and (self.is_amended or not self.conflict)
+        return bool(self.former) and (self.is_amended or self.is_replaced_in_part or not self.conflict)
 
     @property
     def yields_to_replace(self) -> bool:
@@ -213,6 +230,7 @@ class UnlistedMember(NamedTuple):
         ("crowded_count",),
         ("listed_crowded_count",),
         ("held_back", "rows_at_risk"),
+        ("questions",),
     ],
 )
 class ListPreview(NamedTuple):
@@ -240,6 +258,8 @@ class ListPreview(NamedTuple):
     crowded_count: With `move`, the number of the term's bookings that still have a room with too few seats.
     listed_crowded_count: The number of such bookings in this list, with or without `move`.
     held_back, rows_at_risk: What concerns the faculty's other list, of classes or exams; see `ListComparison`.
+    questions: The corrections that record questions and act on answers. They are sent last, and belong to no import.
+        Those without a `read_seq` concern bookings that the import changes too.
     """
 
     rows: Sequence[PreviewRow]
@@ -268,6 +288,7 @@ class ListPreview(NamedTuple):
     listed_crowded_count: int = 0
     held_back: Sequence[UnpairedBooking] = ()
     rows_at_risk: Sequence[int] = ()
+    questions: Sequence[CorrectPlacements] = ()
 
     @property
     def is_term_over(self) -> bool:

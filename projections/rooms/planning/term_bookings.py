@@ -45,7 +45,9 @@ class RoomSources(NamedTuple):
 
 
 @added_fields(
-    "moved", "undone", later=[("continuable",), ("over_capacity",), ("room_sources", "cancelled_dates"), ("unseated",)]
+    "moved",
+    "undone",
+    later=[("continuable",), ("over_capacity",), ("room_sources", "cancelled_dates"), ("unseated",), ("void_answers",)],
 )
 class ImportHistory(NamedTuple):
     """What only the history knows about a term's requests, each named by the event that confirmed or denied it.
@@ -62,6 +64,7 @@ class ImportHistory(NamedTuple):
     - `room_sources`: how the corrected bookings got their rooms. For these, it takes precedence over `moved`
     - `cancelled_dates`: the moved and dated meetings that were cancelled by hand
     - `unseated`: by id, the meetings that each continuable import may have been interrupted before seating
+    - `void_answers`: they were edited after someone had answered that the list's values are to be used
     """
 
     withdrawn: Collection[int] = frozenset()
@@ -75,6 +78,7 @@ class ImportHistory(NamedTuple):
     room_sources: Mapping[int, RoomSources] = {}
     cancelled_dates: Mapping[int, Collection[Occurrence]] = {}
     unseated: Mapping[str, MeetingsByBooking] = {}
+    void_answers: Collection[int] = frozenset()
 
 
 class SupersededAllocation(NamedTuple):

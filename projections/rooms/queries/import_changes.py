@@ -29,6 +29,7 @@ from projections.rooms.queries.undo import (
     UndoRefused,
     build_reversal_to_state,
     state_in_current_term,
+    state_without_later_questions,
     with_ended_meetings,
 )
 
@@ -247,13 +248,15 @@ class _ImportReader:
     def _is_changed_since_import(self, booking: Booking) -> bool:
         """Return whether a booking differs from how the import left it. A change that was undone does not count."""
         own_seqs = [seq for seq in (booking.number, *booking.revision_seqs) if seq in self.seqs]
-        if any(own_seqs[0] < seq < own_seqs[-1] and seq not in self.seqs for seq in booking.revision_seqs):
+        between = [seq for seq in booking.revision_seqs if own_seqs[0] < seq < own_seqs[-1] and seq not in self.seqs]
+        if not all(booking.step_at(seq).changes_only_question for seq in between):
             return True
         imported = booking.at(own_seqs[-1])
         if imported.parameters == booking.parameters and set(imported.placements) == set(booking.placements):
             return False
         earlier = state_in_current_term(imported)
-        return without_changes_during(booking.to_state(), earlier, self._period_since(booking, own_seqs[0])) != earlier
+        current = state_without_later_questions(booking, own_seqs[-1])
+        return without_changes_during(current, earlier, self._period_since(booking, own_seqs[0])) != earlier
 
     def _changes_for_new_request(self, booking: Booking) -> Iterator[ImportChange]:
         ended_seq = booking.ended_seq

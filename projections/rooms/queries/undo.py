@@ -78,13 +78,32 @@ class _Reversal(NamedTuple):
 def last_correction(history: RequestHistory, actor: str | None = None, person: Attribution | None = None) -> int | None:
     """Return the latest `Corrected` event, optionally only of one actor such as `operator:ana`, and of one person.
 
-    The correction that is part of a new booking does not count.
+    The correction that is part of a new booking does not count, nor does an import's question or its answer.
     """
     for seq in filterfalse(history.is_completion, history.event_seqs(types=[Corrected.__name__])):
         note = history.event_summary(seq)
-        if note and actor in (None, note.actor) and (person is None or is_made_by(history, seq, person)):
+        is_own = note and actor in (None, note.actor) and (person is None or is_made_by(history, seq, person))
+        if is_own and not changes_only_questions(history, seq):
             return seq
     return None
+
+
+def changes_only_questions(history: RequestHistory, seq: int) -> bool:
+    steps = history.steps_at(seq)
+    return bool(steps) and all(step.changes_only_question for step in steps)
+
+
+def state_without_later_questions(booking: Booking, seq: int) -> BookingState:
+    """Return a booking's state with the origin that it had after event `seq`, if only questions changed that since."""
+    state = booking.to_state()
+    origin = booking.at(seq).requirements.origin
+    if origin == state.requirements.origin:
+        return state
+    for step in map(booking.step_at, booking.revision_seqs):
+        has_new_origin = step.before.requirements.origin != step.after.requirements.origin
+        if step.seq > seq and has_new_origin and not step.changes_only_question:
+            return state
+    return state._replace(requirements=state.requirements._replace(origin=origin))
 
 
 def is_made_by(history: RequestHistory, seq: int, person: Attribution) -> bool:
@@ -282,7 +301,9 @@ def _build_reversal(step: BookingStep, period: Times) -> _Reversal:
     if booking.ended_seq:
         raise _conflict_error(step.seq, booking.ended_seq, f"released {booking.name}")
     conflict = _conflict_error(step.seq, booking.revision_seqs[-1], f"changed {booking.name} again")
-    current = without_changes_during(booking.to_state(), state_in_current_term(new), period)
+    # An answer that a later import has acted on cannot be taken back.
+    present = booking.to_state() if step.changes_only_question else state_without_later_questions(booking, step.seq)
+    current = without_changes_during(present, state_in_current_term(new), period)
     if (
         current.requirements.times != new.hours
         or (old.requirements != new.requirements and current.requirements != new.requirements)
@@ -303,6 +324,8 @@ def _build_reversal(step: BookingStep, period: Times) -> _Reversal:
         if is_refilled or (destination is not None and times_in_room(current_placements, destination).overlaps(times)):
             raise conflict
     requirements = current.requirements if old.requirements == new.requirements else old.requirements
+    if old.requirements.origin == new.requirements.origin:
+        requirements = requirements._replace(origin=booking.requirements.origin)
     target = current._replace(requirements=requirements, placements=apply_moves(current_placements, moves))
     if booking.headcount > new.headcount:  # it has grown since, so its former rooms may be too small
         times = union(move.times for move in moves) - period

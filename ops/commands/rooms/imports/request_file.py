@@ -409,7 +409,8 @@ def _exit_status(submission: BulkSubmission, report: ImportReport) -> int:
 def _has_refused_rows(report: ImportReport) -> bool:
     rows = report.results_by_kind
     leaves_meeting_without_room = any(row.newly_unplaced_count for row in report.rows)
-    return bool(rows[RowKind.UNPLACED] or rows[RowKind.CONFLICTING]) or leaves_meeting_without_room
+    has_open_denial = not all(row.is_dismissed for row in rows[RowKind.UNPLACED])
+    return has_open_denial or bool(rows[RowKind.CONFLICTING]) or leaves_meeting_without_room
 
 
 def _print_preview(

@@ -13,6 +13,7 @@ from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.planning.import_options import ImportOptions, ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.matching.answers import Answers
 from projections.rooms.planning.matching.comparison_results import Conflict as Conflict
 from projections.rooms.planning.matching.comparison_results import RowComparison as RowComparison
 from projections.rooms.planning.matching.continued_bookings import ListedMeetings
@@ -63,6 +64,10 @@ class ListComparison:
     - `handovers`: as in `MovedMeetingMatcher`
     - `meeting_edits`: by index, the edits by hand of the bookings that get new dates
     - `unseated`: the meetings that an earlier attempt of this import changed, and may not have seated
+    - `answers`: the answers that apply. `merges` and `listed_enrollments` are as in `RowComparer`
+    - `list_rows`: the rows with meeting times, by index
+    - `askable`: by faculty id and transaction id, the bookings in which this import may record a question
+    - `questioned`: the keys of those that have one, and whose rows this list has or lacks
     """
 
     def __init__(
@@ -116,14 +121,27 @@ class ListComparison:
         self.missing_members = dict(self._find_missing_members(unpaired))
 
         # Decide what to do for each row on its own.
+        self.list_rows = {row.index: row for row in rows}
+        self.answers = Answers(rows, bookings, self._options, self._context.history)
+        questioned = [booking for booking in bookings if booking.origin.question or self.answers.question_of(booking)]
         self._comparer = RowComparer(
-            self._term, self._options, self._context, self._merger, self._pairing, rows, unpaired, withdrawn
+            self._term,
+            self._options,
+            self._context,
+            self._merger,
+            self._pairing,
+            rows,
+            unpaired,
+            withdrawn,
+            self.answers,
         )
         remainders = self._remove_missing_members(rows, bookings, len(requests))
         rows += remainders
         compared = self._compare_timed_rows(rows, requests) | exported
         rows += self._compare_untimed_rows(requests, unpaired, compared)
         self.settled_denials = self._comparer.settled_denials
+        self.merges = self._comparer.merges
+        self.listed_enrollments = self._comparer.listed_enrollments
 
         # Revise the decisions that depend on those of other rows.
         self._avoid_edited_parts(rows, unpaired, compared)
@@ -132,7 +150,7 @@ class ListComparison:
         self.handovers = self._match_moved_meetings(rows, timed_bookings, compared)
         self.meeting_edits = dict(self._find_meeting_edits(rows, compared))
         for row in rows:
-            if row.origin.rooms_kept and row.index < len(requests):
+            if row.origin.rooms_kept and row.index < len(requests) and row.index not in self.answers.kept_rows:
                 self._add_optional_changes(row, compared[row.index])
         for index, (first, booking) in joined.items():
             compared[index] = RowComparison(requests[index], booking, same_as=first.index)
@@ -140,6 +158,16 @@ class ListComparison:
         self.rows_at_risk = [row.index for row in rows if self._is_at_risk(row, compared[row.index])]
         self.rows = [compared[index] for index in range(len(requests))]
         self.remainders = [compared[row.index] for row in remainders]
+        self.askable = {booking.request.key: booking for booking in self._find_askable_bookings(bookings)}
+        addressed = {*self._pairing.paired, *self.missing} if questioned else set()
+        keys = [booking.request.key for booking in questioned if booking in addressed]
+        self.questioned = [key for key in keys if key in self.askable]
+
+    def _find_askable_bookings(self, bookings: Sequence[TermBooking]) -> list[TermBooking]:
+        if not (self._context.is_operator and self._context.follows_steps) or self._is_term_over:
+            return []
+        own = [each for each in bookings if each.has_origin and each.origin.list_name == self._options.list_name]
+        return [booking for booking in own if booking.is_active and self._comparer.may_amend(booking)]
 
     def _read_bookings(self, requests: Sequence[ImportedRequest]) -> tuple[list[TermBooking], set[TermBooking]]:
         """Return the bookings that a row may stand for, and those that an earlier import withdrew."""

@@ -19,6 +19,7 @@ from projections.rooms.planning.matching.meeting_edits import (
     MeetingEdits,
     is_booked_by_date,
 )
+from projections.rooms.planning.matching.raised_enrollments import EnrollmentMerge, merge_enrollments
 from projections.rooms.planning.matching.row_instructors import RowInstructors
 from projections.rooms.planning.matching.unstated_fields import (
     is_exam_of_short_course,
@@ -235,10 +236,11 @@ class RowDifferences:
         details = set(current.details) ^ set(imported.details)
         return fields | {DETAILS + name for name, _ in details if _is_listed_detail(name, booking)}
 
-    def has_unlisted_enrollment(self, row: ListRow, booking: TermBooking) -> bool:
-        """Return whether a meeting has an enrollment that neither the row nor its last import states."""
+    def merge_enrollments(self, row: ListRow, booking: TermBooking) -> EnrollmentMerge:
         enrollments = self._later_enrollments(booking) or [booking.outcome.fit.seats]
-        return not {booking.origin.seats, row.origin.seats}.issuperset(enrollments)
+        merge = merge_enrollments(enrollments, booking.origin.seats, row.origin.seats)
+        # Only an origin can keep the list's earlier number.
+        return merge if booking.has_origin or merge == EnrollmentMerge.ALL else EnrollmentMerge.CONFLICT
 
     def _later_enrollments(self, booking: TermBooking) -> list[int]:
         """Only later days count as edits, because imports and their undos leave other enrollments until today."""

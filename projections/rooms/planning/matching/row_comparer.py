@@ -10,18 +10,20 @@ from typing import Final
 
 from projections.rooms.commands import Amendment
 from projections.rooms.domain.date_scope import date_scope, is_term_over
-from projections.rooms.domain.origin import MEANS_WEEKS, stated_times
+from projections.rooms.domain.origin import MEANS_WEEKS, Origin, stated_times
 from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.requested_dates import has_past_meeting, is_single_date
 from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.planning.import_options import ImportOptions, ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.matching.answers import Answers, FieldMerge
 from projections.rooms.planning.matching.changed_meanings import have_same_hours
 from projections.rooms.planning.matching.comparison_results import Conflict, RowComparison
 from projections.rooms.planning.matching.cross_listed_rows import merge_cross_listed_rows, without_members
 from projections.rooms.planning.matching.inherited_values import with_kept_values, with_origin
 from projections.rooms.planning.matching.list_row import ListRow, is_same_activity, room_kind
 from projections.rooms.planning.matching.meeting_edits import listed_meetings, with_meetings
+from projections.rooms.planning.matching.raised_enrollments import EnrollmentMerge, ListedEnrollment
 from projections.rooms.planning.matching.regrouping import is_part_of
 from projections.rooms.planning.matching.returning_rows import ReleasedSections
 from projections.rooms.planning.matching.row_changes import (
@@ -54,6 +56,8 @@ class RowComparer:
     """Compare the rows of a finished `pairing`. `withdrawn` are the bookings whose rows left the list earlier.
 
     `claimed` gets the `unpaired` bookings that a row takes over or releases after all, and which are thus not missing.
+    `merges` gets the fields of the changed rows, and `listed_enrollments` the rows whose new enrollment is only for the
+    meetings that were not raised above it, both by index.
     """
 
     def __init__(
@@ -66,7 +70,9 @@ class RowComparer:
         rows: Sequence[ListRow],
         unpaired: Sequence[TermBooking],
         withdrawn: Collection[TermBooking],
+        answers: Answers,
     ) -> None:
+        self._answers = answers
         self._term = term
         self._options = options
         self._context = context
@@ -81,8 +87,14 @@ class RowComparer:
         self._replaceable = {booking.outcome.seq: booking for booking in replaceable if booking.is_active}
         self.claimed: set[TermBooking] = set()
         self.settled_denials: dict[int, tuple[int, str]] = {}
+        self.merges: dict[int, FieldMerge] = {}
+        self.listed_enrollments: dict[int, ListedEnrollment] = {}
 
     def compare(self, row: ListRow) -> RowComparison:
+        if (kept := self._answers.kept_rows.get(row.index)) is not None:
+            self.claimed.update(self._left_over(row))
+            row.former = row.candidates = ()
+            return RowComparison(row.request, kept)
         comparison = self._compare(row)
         comparison = self._with_left_over(row, comparison)
         return self._if_allowed(row, comparison)
@@ -110,11 +122,15 @@ class RowComparer:
         """Add the bookings that an interrupted import did not release after it had requested the row's rooms."""
         if row.booking is None or comparison.conflict or not self._options.changes_bookings:
             return comparison
-        left_over = [self._replaceable[seq] for seq in row.booking.origin.replaces if seq in self._replaceable]
+        left_over = self._left_over(row)
         if not left_over or not (row.booking.is_active or row.booking.is_interrupted):
             return comparison
         self.claimed.update(left_over)
         return comparison._replace(former=[*comparison.former, *left_over])
+
+    def _left_over(self, row: ListRow) -> list[TermBooking]:
+        replaced = row.booking.origin.replaces if row.booking else ()
+        return [self._replaceable[seq] for seq in replaced if seq in self._replaceable]
 
     def may_amend(self, booking: TermBooking) -> bool:
         allowed = self._context.faculty_ids
@@ -147,10 +163,10 @@ class RowComparer:
         return RowComparison(row.request, booking)
 
     def list_overrides_booking(self, row: ListRow) -> bool:
-        return bool(self._options.replaces) or row.index in self._options.overruled
+        return bool(self._options.replaces) or row.index in self._answers.overruled
 
     def _may_adopt_booking(self, row: ListRow) -> bool:
-        return self._options.adopts or row.index in self._options.overruled
+        return self._options.adopts or row.index in self._answers.overruled
 
     def _new_request(self, row: ListRow, replaced: Sequence[TermBooking] = ()) -> ImportedRequest:
         earlier = replaced or self._withdrawn_by_row.get(row.index, ())
@@ -226,7 +242,14 @@ class RowComparer:
         the room is among the `conflicts`. The hours are `applied`, and they and the enrollment count as `imported`.
         """
         merger = self._merger
+        if kept := self._answers.kept_fields(row, booking):
+            booking.origin = merger.merged_origin(row, booking, kept)._replace(question=())
+        winning = self._answers.let_row_win(row, booking)
         fields = merger.changed_fields(row, booking)
+        may_keep_enrollment = SEATS in fields and SEATS not in winning and not self.list_overrides_booking(row)
+        enrollments = merger.merge_enrollments(row, booking) if may_keep_enrollment else None
+        if enrollments == EnrollmentMerge.NONE:
+            fields.remove(SEATS)
         if not fields:
             if self._may_take_exam_from_class_list(row, booking):
                 return self._adopt_booking(row, booking, [])
@@ -234,13 +257,14 @@ class RowComparer:
         if not self._options.changes_bookings:
             return self._compare_without_replacing(row, booking, fields)
         pending = merger.pending_fields(row, booking, fields)
-        corrected = self._protected_fields(row, booking, pending)
+        corrected = self._protected_fields(row, booking, pending).difference(winning)
         conflicts = [] if self.list_overrides_booking(row) else [field for field in pending if field in corrected]
         conflict = Conflict.CORRECTED
         if _INSTRUCTOR in pending and ACCOUNTS not in corrected and _keeps_old_accounts(row, booking):
             conflict = conflict if conflicts else Conflict.ACCOUNTS_UNKNOWN
             conflicts.append(_INSTRUCTOR)
         changes = list(merger.describe(row, booking, pending, conflicts))
+        self.merges[row.index] = FieldMerge(row, booking, pending, conflicts, winning)
         leaves_unlisted_faculty = FACULTY in fields and booking.request.faculty_id not in self._pairing.faculty_ids
         if leaves_unlisted_faculty and not self._may_adopt_booking(row):
             return self.report_conflict(row, Conflict.OTHER_FACULTY, [booking], changes)
@@ -254,7 +278,10 @@ class RowComparer:
         imported = [field for field in fields if field not in conflicts]
         if not imported:
             return self.report_conflict(row, conflict, [booking], changes)
-        comparison = self._change_booking(row, booking, imported, applied, changes)
+        if enrollments == EnrollmentMerge.SOME and SEATS in applied:
+            comparison = self._change_some_enrollments(row, booking, imported, applied, changes)
+        else:
+            comparison = self._change_booking(row, booking, imported, applied, changes)
         return comparison._replace(conflict=conflict) if conflicts else comparison
 
     def _protected_fields(self, row: ListRow, booking: TermBooking, pending: Sequence[str]) -> set[str]:
@@ -263,7 +290,7 @@ class RowComparer:
         corrected = merger.corrected_fields(booking)
         if merger.meeting_edits(booking, row):  # single cancelled or moved meetings merge with any new times
             corrected -= {HOURS, DATES}
-        if SEATS in corrected and not merger.has_unlisted_enrollment(row, booking):  # the list has caught up
+        if SEATS in corrected and merger.merge_enrollments(row, booking) != EnrollmentMerge.CONFLICT:
             corrected.remove(SEATS)
         # A short course or a list of dates gets its dates and hours together.
         if HOURS in corrected and (is_short_event(row.origin.times) or row.origin.times.dates):
@@ -329,6 +356,26 @@ class RowComparer:
         request = with_origin(request, requirements, origin._replace(replaces=(booking.outcome.seq,)))
         return RowComparison(request, former=[booking], changes=changes)
 
+    def _change_some_enrollments(
+        self,
+        row: ListRow,
+        booking: TermBooking,
+        imported: Sequence[str],
+        applied: Sequence[str],
+        changes: Sequence[FieldChange],
+    ) -> RowComparison:
+        """Leave the enrollments to a later step, because an amendment gives all its dates the same."""
+        self.listed_enrollments[row.index] = ListedEnrollment(booking.origin.seats, row.origin.seats)
+        other_fields = [field for field in applied if field != SEATS]
+        comparison = self._change_booking(row, booking, imported, other_fields, changes)
+        if (amendment := comparison.amendment) is None:
+            return comparison
+        # The origin follows in that step too. Otherwise an interruption would make the old number look like an edit.
+        origin = Origin.from_stored(amendment.origin or ())
+        assert origin is not None
+        origin = origin._replace(seats=booking.origin.seats)
+        return comparison._replace(amendment=amendment._replace(origin=origin.to_stored()))
+
     def _change_booking_and_room(
         self,
         row: ListRow,
@@ -359,7 +406,7 @@ class RowComparer:
         if booking.outcome.ending == CONFIRMED:  # and then released by hand
             if not has_new_times:  # a new enrollment does not revive a class that was cancelled
                 return RowComparison(row.request, booking)
-            keeps_cancellations = self._options.changes_bookings and row.index not in self._options.overruled
+            keeps_cancellations = self._options.changes_bookings and row.index not in self._answers.overruled
             if keeps_cancellations and (request := self._request_for_added_dates(row, booking)):
                 return RowComparison(request, changes=changes)
             if self._options.replaces is None and not self.list_overrides_booking(row):

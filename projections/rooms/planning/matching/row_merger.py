@@ -122,6 +122,8 @@ class RowMerger(RowDifferences):
             room=room,
             rooms_kept=rooms_kept,
             room_counts=row.request.room_counts if old.room_counts and ROOMS in fields else old.room_counts,
+            question=old.question,
+            is_unfinished=old.is_unfinished,
         )
 
     def amendment(self, row: ListRow, booking: TermBooking, fields: Sequence[str], origin: Origin) -> Amendment:

@@ -18,9 +18,10 @@ def rows_to_check(
     if not (releases or any(map(_changes_timetable, comparison.rows))):
         return []
     rows = []
-    for request, row in zip(requests, comparison.rows, strict=True):
+    for index, (request, row) in enumerate(zip(requests, comparison.rows, strict=True)):
         changed_keys = [booking.request.key for booking in row.former] if _changes_timetable(row) else None
-        rows.append(CheckedRow(request, _sections_of(row.request), changed_keys))
+        replaces = (index if row.same_as is None else row.same_as) in comparison.answers.overruled_causes
+        rows.append(CheckedRow(request, _sections_of(row.request), changed_keys, replaces))
     return rows
 
 
@@ -34,6 +35,8 @@ def stop_sections(
     rows = [*comparison.rows, *comparison.remainders]
     stops = _find_stopped_rows(comparison, stopped)
     for index, stop in stops.items():
+        if index in comparison.answers.kept_rows:
+            continue
         row = rows[index]
         # The comparison may have merged a row's request with its booking.
         request = requests[index] if index < len(requests) else row.request
@@ -43,6 +46,7 @@ def stop_sections(
         comparison.origin_updates.pop(index, None)
         comparison.settled_denials.pop(index, None)
         comparison.meeting_edits.pop(index, None)
+        comparison.listed_enrollments.pop(index, None)
     comparison.rows = rows[: len(requests)]
     comparison.remainders = rows[len(requests) :]
     comparison.rows_at_risk = [index for index in comparison.rows_at_risk if index not in stops]
@@ -55,7 +59,7 @@ def stop_sections(
         if booking.request.key not in kept_keys and sections.isdisjoint(_sections_of(booking.request)):
             missing.append(booking)
     comparison.missing = missing
-    return {index: stop.violation for index, stop in stops.items()}
+    return {index: stop.violation for index, stop in stops.items() if index not in comparison.answers.kept_rows}
 
 
 def _find_stopped_rows(

@@ -31,7 +31,12 @@ from projections.rooms.planning.trial.kept_rooms import (
     return_to_former_rooms,
 )
 from projections.rooms.planning.trial.nearly_free_changes import amend_around_dates, move_where_free
-from projections.rooms.planning.trial.replacements import OTHER_PART_REFUSED, ReplacementTrial, exact_correction
+from projections.rooms.planning.trial.replacements import (
+    OTHER_PART_REFUSED,
+    ReplacementTrial,
+    correction_for_listed_enrollment,
+    exact_correction,
+)
 from projections.rooms.planning.trial.row_effects import rows_with_effects
 from projections.rooms.planning.trial.seating import ClassSeating, meetings_to_seat
 
@@ -65,6 +70,7 @@ class BookingChanges:
         self._comparisons = [*comparison.rows, *comparison.remainders]
         self._handovers = comparison.handovers
         self._meeting_edits = comparison.meeting_edits
+        self._listed_enrollments = comparison.listed_enrollments
         self._trial = ReplacementTrial(dry_run, term, self._first_day, comparison.handovers)
         self._steps: list[CorrectPlacements | ReplacementStep] = []
         self._before = {
@@ -181,8 +187,17 @@ class BookingChanges:
         applied = {amendment[:2] for amendment in correction.amendments}
         for index in indexes:
             if self._amendments[index][:2] in applied:
-                del self._amendments[index]
-                self._seat_later(index)
+                self._finish_amendment(index)
+
+    def _finish_amendment(self, index: int) -> None:
+        del self._amendments[index]
+        if (enrollment := self._listed_enrollments.get(index)) is not None:
+            key = self._rows[index].wish.key
+            correction = correction_for_listed_enrollment(self._dry_run.booking(*key), enrollment, self._first_day)
+            if self._dry_run.apply(self._term.name, correction) is None:
+                self._steps.append(correction)
+        if self._rows[index].is_amended:  # otherwise only its origin was updated
+            self._seat_later(index)
 
     def _move_around_dates(self) -> bool:
         """Give changed rows their named rooms where those are free. An unchanged row waits until all its dates are."""
@@ -245,9 +260,7 @@ class BookingChanges:
                 if refusal := result.refused.get(self._amendments[index]):
                     self._refusals[index] = refusal
                 else:
-                    del self._amendments[index]
-                    if self._rows[index].is_amended:  # otherwise only its origin was updated
-                        self._seat_later(index)
+                    self._finish_amendment(index)
 
     def _replace(
         self, *, moves_at_once: bool, may_release_first: bool = False, books_around_dates: bool = False

@@ -19,6 +19,7 @@ from projections.rooms.commands import (
     Reserve,
     Result,
 )
+from projections.rooms.decisions.read_position import bookings_named_by
 from projections.rooms.decisions.results import result_of
 from projections.rooms.decisions.retries import without_past_rooms
 from projections.rooms.domain.attribution import Attribution
@@ -62,6 +63,8 @@ class DryRun:
         """The role in which commands are decided in a term with rules. By default, their actors imply it."""
         self.moved: set[tuple[int, str]] = set()
         """The faculty id and transaction id of each request that a correction has moved."""
+        self.corrected: set[tuple[int, str]] = set()
+        """The same for each request that a correction has moved or amended."""
         self.names: defaultdict[int, SimilarNameIndex] = defaultdict(SimilarNameIndex)
         for (faculty_id, program_id), name in sorted(machine.inventory.programs.items()):
             self._program_ids[faculty_id, name] = program_id
@@ -169,18 +172,22 @@ class DryRun:
         correction: Correct | CorrectPlacements = Correct(*name, changes=changes)
         if amendments or self.since:
             correction = CorrectPlacements(*name, changes=changes, amendments=amendments, since=self.since)
-        decision = self._decide(correction)
-        self._apply_decision(decision)
         self.moved.update((change.faculty_id, change.transaction_id) for change in changes)
-        return decision.answer if isinstance(decision.answer, Result) else None
+        return self._correct(correction)
 
     def apply(self, term: str, correction: CorrectPlacements) -> Result | None:
         """Apply a correction that is based on `NO_CORRECTION`, or return its refusal."""
         command = correction._replace(
             transaction_id=f"preview-{self._seq}", term=term, actor="operator:preview", reason="preview"
         )
-        answer = self.execute(command._replace(since=self.since))
-        return answer if isinstance(answer, Result) else None
+        return self._correct(command._replace(since=self.since))
+
+    def _correct(self, correction: Correct | CorrectPlacements) -> Result | None:
+        answer = self.execute(correction)
+        if isinstance(answer, Result):
+            return answer
+        self.corrected.update(bookings_named_by(correction))
+        return None
 
     def booking(self, faculty_id: int, transaction_id: str) -> BookingState:
         return booking_from_state(self.state, (faculty_id, request_id_of(transaction_id)))

@@ -151,6 +151,7 @@ class RowPreparer:
             corrections=comparison.corrections,
             postponed=comparison.postponed,
             has_other_room=has_other_room and booking.is_active,
+            is_dismissed=outcome.seq in self._history.dismissed,
         )
 
     def _has_other_features(self, row: ImportedRequest, booking: TermBooking) -> bool:
@@ -177,6 +178,7 @@ class RowPreparer:
                 is_known=True,
                 is_released=bool(outcome.released_seq),
                 seq=outcome.seq,
+                is_dismissed=outcome.seq in self._history.dismissed,
             )
             if outcome.ending == CONFIRMED and outcome.seq not in self._withdrawn_seqs:
                 return latest

@@ -24,6 +24,7 @@ from projections.rooms.domain.series import Series, dated_span_of, pair_meetings
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
 from projections.rooms.planning.import_ids import derive_next_id
 from projections.rooms.planning.matching.meeting_edits import MeetingEdits, Meetings, is_booked_by_date
+from projections.rooms.planning.matching.raised_enrollments import ListedEnrollment
 from projections.rooms.planning.matching.row_changes import SECTIONS
 from projections.rooms.planning.preview_results import PreviewRow, ReplacementStep, RowsByIndex
 from projections.rooms.planning.trial.dry_run import NO_CORRECTION, DryRun
@@ -187,6 +188,18 @@ def _correction_for_enrollments(
     if carried == new.requirements:  # an interrupted import has copied them
         return None
     return exact_correction(Amendment(new.faculty_id, new.transaction_id), new.requirements, carried)
+
+
+def correction_for_listed_enrollment(
+    booking: BookingState, enrollment: ListedEnrollment, first_day: date | None
+) -> CorrectPlacements:
+    """Return the correction that gives the list's number to the origin, and to the meetings that are not above it."""
+    origin = Origin.from_stored(booking.requirements.origin)
+    assert origin is not None
+    requirements = booking.requirements
+    merged = enrollment.apply_to(requirements, first_day)
+    merged = merged._replace(origin=origin._replace(seats=enrollment.listed).to_stored())
+    return exact_correction(Amendment(booking.faculty_id, booking.transaction_id), requirements, merged)
 
 
 def corrections_for_exceptions(

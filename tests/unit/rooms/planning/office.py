@@ -7,6 +7,8 @@ from contextlib import contextmanager
 from datetime import timedelta
 from pathlib import Path
 
+from ops.config.time_zone import current_moment
+from ops.services.imports.questions import open_questions
 from tests.laws.campus import FIRST_DAY, TERM, opened_campus, run_command
 from tests.laws.timetable import read_timetable
 
@@ -36,11 +38,12 @@ def dated(course, hours, weeks=WEEKS, *, students=20, room=""):
 
 
 class Office:
-    """The classrooms are Small (30 seats), Medium (50) and Large (90). `results` are those of the latest import."""
+    """The classrooms are Small (30 seats), Medium (50) and Large (90). `results` are the latest import's."""
 
     def __init__(self, campus):
         self.campus = campus
         self.results = []
+        self.status = 0
 
     def advance(self, week, weekday="Mo"):
         self.campus.connect(f"{day(week, weekday)} 05:00")
@@ -54,7 +57,8 @@ class Office:
         Path("list.csv").write_text(header + rows)
         faculty = () if "Faculty" in header else ("--faculty", 1)
         words = "import", "list.csv", *faculty, "--yes", "-o", "json", *options
-        self.results = run_command(*words).rows
+        outcome = run_command(*words)
+        self.results, self.status = outcome.rows, outcome.status
         seq = self.campus.history.seq
         repeated = run_command(*words)
         assert self.campus.history.seq == seq, repeated
@@ -68,6 +72,16 @@ class Office:
 
     def reschedule(self, course, date, when):
         self.run("change", self.booking(course, date).transaction_id, "--on", date, "--when", when)
+
+    def change(self, course, *options, week=WEEKS[-1]):
+        """Change the booking that has a course's first meeting in a week."""
+        meeting = next(each for each in self.meetings(course) if each.day >= day(week))
+        self.run("change", self.booking(course, meeting.day).transaction_id, *options)
+
+    def questions(self):
+        """Return the name, cause and fields of each open question."""
+        asked = open_questions(self.campus.history, TERM, current_moment())
+        return [(each.booking.name, each.question.cause, *each.fields) for each in asked]
 
     def meetings(self, course, date=None):
         timetable = read_timetable(self.campus.history)

@@ -130,5 +130,5 @@ def test_row_that_agrees_with_some_dates_applies_to_all_coming_meetings(office, 
 
 def test_row_conflicts_with_an_enrollment_that_no_list_states(office):
     book_with_guests(office)
-    assert send(office, 1, "Mo 8-10", students=25) == ["conflicting"]
+    assert send(office, 1, "Mo 8-10", students=85) == ["conflicting"]
     assert sizes_and_rooms(office) == ["20 Small", "80 Large", "20 Small"]

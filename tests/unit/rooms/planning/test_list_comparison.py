@@ -69,11 +69,11 @@ def test_conflicting_field_stays_while_the_others_are_applied(registrar):
     registrar.send("Art,A,35,Mo 8-10,")
     registrar.amend(0, seats=62)
     for _ in range(2):
-        registrar.send("Art,A,36,Tu 8-10,", **ASKING)
+        registrar.send("Art,A,66,Tu 8-10,", **ASKING)
         assert (registrar.rooms(), registrar.kinds()) == (["Art A 62 TU 08 large"], ["conflicting"])
     assert (registrar.report.rows[0].status, registrar.count("Corrected")) == (DENIED, 2)
-    registrar.send("Art,A,36,Tu 8-10,", **ASKING, overruled=frozenset({0}))
-    assert (registrar.rooms(), registrar.kinds()) == (["Art A 36 TU 08 large"], ["changed"])
+    registrar.send("Art,A,66,Tu 8-10,", **ASKING, overruled=frozenset({0}))
+    assert (registrar.rooms(), registrar.kinds()) == (["Art A 66 TU 08 large"], ["changed"])
 
 
 def test_row_that_catches_up_with_a_correction_can_change_again(registrar):

@@ -136,7 +136,7 @@ def test_row_adds_a_date_to_its_only_meeting_which_was_edited(office, is_cancell
 
 def test_enrollment_of_one_meeting_conflicts_until_it_is_over(office):
     office.send(ranged("Art", "Mo 8-10"))
-    office.run("change", office.booking("Art", day(4)).transaction_id, "--seats", 45, "--on", day(4))
+    office.run("change", office.booking("Art", day(4)).transaction_id, "--seats", 15, "--on", day(4))
     assert office.send(ranged("Art", "Mo 8-10", students=21)) == ["conflicting"]
     office.advance(5)
     assert office.send(ranged("Art", "Mo 8-10", students=21)) == ["changed"]

@@ -1,0 +1,38 @@
+"""Internal: find out from a booking's history whether a person has changed it."""
+
+from __future__ import annotations
+
+from ops.text.reasons import (
+    HOURS_CHANGED,
+    IMPORT_UNDONE,
+    MOVED_FOR_LIST,
+    ROW_CHANGED,
+    ROW_NOT_APPLIED,
+    USED_LIST,
+)
+from projections.rooms.domain.questions import Question
+from projections.rooms.history.booking import Booking, BookingStep
+
+
+def is_by_import(step: BookingStep) -> bool:
+    """Return whether a correction applied a list's values or reversed that."""
+    return step.reason in (ROW_CHANGED, HOURS_CHANGED, IMPORT_UNDONE, MOVED_FOR_LIST, ROW_NOT_APPLIED, USED_LIST)
+
+
+def is_edit(step: BookingStep) -> bool:
+    """Return whether a person changed the booking itself, and not only its question or a room that it uses."""
+    is_closure = any(change.seq == step.seq for change in step.after.term.closure_changes)
+    return not (is_by_import(step) or is_closure or step.changes_only_question)
+
+
+def is_answer_void(booking: Booking) -> bool:
+    """Return whether an edit or an undo has followed the answer that the list's values are to be used."""
+    question = Question.of(booking.origin) if booking.has_question else None
+    if question is None or not question.lets_list_win:
+        return False
+    for step in map(booking.step_at, reversed(booking.correction_seqs)):
+        if step.reason == USED_LIST:
+            return False
+        if step.reason == IMPORT_UNDONE or is_edit(step):
+            return True
+    return False

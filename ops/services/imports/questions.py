@@ -1,0 +1,157 @@
+"""Internal: list the rows that imports could not apply, and answer their questions."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import NamedTuple
+
+from ops.errors import REFUSED
+from ops.services.bookings.attempts import Attempt
+from ops.services.bookings.change import find_booking
+from ops.services.bookings.correction_scope import CorrectionScope
+from ops.services.errors import InvalidInput, NotFound
+from ops.services.imports.edit_history import is_answer_void
+from ops.services.plans import Actor, CommandPlan, Note
+from ops.text.reasons import KEPT_MINE, USED_LIST
+from projections.rooms.commands import Amendment, Change, CorrectPlacements
+from projections.rooms.decisions.blocking_requests import suitable_rooms
+from projections.rooms.domain.headcount import headcount_as_seats
+from projections.rooms.domain.moment import Moment
+from projections.rooms.domain.origin import Origin
+from projections.rooms.domain.periods import ALWAYS, Times
+from projections.rooms.domain.questions import KEEP_MINE, USE_LIST, Question, with_question
+from projections.rooms.domain.requested_dates import times_by_enrollment
+from projections.rooms.history.booking import Booking
+from projections.rooms.history.store import CONFIRMED, RequestHistory
+from projections.rooms.planning.matching.answers import field_digest
+from projections.rooms.planning.matching.comparison_results import Conflict
+from projections.rooms.planning.matching.raised_enrollments import EnrollmentMerge, merge_enrollments
+from projections.rooms.planning.matching.row_changes import DATES, HOURS, ROOM, SEATS
+from projections.rooms.queries.availability import Availability
+from projections.rooms.queries.upcoming import are_meetings_over
+
+
+class OpenQuestion(NamedTuple):
+    """A question that awaits an answer. `fields` are those in which the booking still differs from the list."""
+
+    booking: Booking
+    question: Question
+    fields: tuple[str, ...]
+
+
+def open_questions(history: RequestHistory, term: str, now: Moment) -> list[OpenQuestion]:
+    """Return a term's open questions, in the order of their bookings."""
+    if history.terms[term].closed_seq is not None:
+        return []
+    questions = (find_open_question(booking, now) for booking in history.revised_bookings(term))
+    return [question for question in questions if question is not None]
+
+
+def find_open_question(booking: Booking, now: Moment) -> OpenQuestion | None:
+    if not booking.has_question or booking.state != CONFIRMED:
+        return None
+    question = Question.of(booking.origin)
+    if question is None or (question.answer and not is_answer_void(booking)):
+        return None
+    if booking.cancelled_seq or are_meetings_over(booking.hours, booking.calendar, now):
+        return None
+    fields = _differing_fields(booking, question, now)
+    return OpenQuestion(booking, question._replace(answer=""), fields) if fields else None
+
+
+def can_use_list(question: Question) -> bool:
+    """Return whether the list can be made to win. It cannot if, say, no room is free."""
+    with suppress(ValueError):
+        return Conflict(question.cause).can_be_overruled
+    return False
+
+
+def plan_answer(
+    history: RequestHistory, actor: Actor, key: tuple[int, str], answer: str, attempt: Attempt, now: Moment
+) -> CommandPlan[CorrectPlacements]:
+    """Plan an answer, KEEP_MINE or USE_LIST, to the question of the booking with this faculty and id.
+
+    The plan has a note if the answer takes effect only with the next import. Raises InvalidInput or Forbidden.
+    """
+    role = actor.role_for([key[0]])
+    booking = find_booking(history, key)
+    command = attempt.empty_correction(booking.term.name, role, history.seq)
+    command = command._replace(reason=KEPT_MINE if answer == KEEP_MINE else USED_LIST)
+    asked = find_open_question(booking, now)
+    if asked is None:
+        problem = NotFound("id", "invalid_input.no_question", {"name": booking.name}, REFUSED)
+        if not attempt.may_be_retry:
+            raise problem
+        return CommandPlan(command, role, problem=problem)
+    if answer == USE_LIST and not can_use_list(asked.question):
+        raise InvalidInput("answer", "invalid_input.list_cannot_win", {"name": booking.name}, REFUSED)
+    origin = booking.origin
+    assert origin is not None
+    remaining = set(asked.fields)
+    amendment = Amendment(*key)
+    if answer == USE_LIST and SEATS in remaining:
+        seats = asked.question.listed[0].seats
+        amendment = amendment._replace(seats=seats)
+        origin = origin._replace(seats=seats)
+        remaining.remove(SEATS)
+    elif answer == USE_LIST and (changes := _moves_to_listed_room(history, asked, now)):
+        command = command._replace(changes=changes, exact=True)
+        origin = origin._replace(room=asked.question.listed[0].room)
+        remaining.remove(ROOM)
+    origin = with_question(origin, asked.question._replace(answer=answer) if remaining else None)
+    command = command._replace(amendments=(amendment._replace(origin=origin.to_stored()),))
+    command = CorrectionScope.from_now().apply_to_command(command, booking.calendar, amends=True)
+    notes = (Note("questions.next_import"),) if answer == USE_LIST and remaining else ()
+    return CommandPlan(command, role, notes)
+
+
+def coming_times(booking: Booking, now: Moment) -> Times:
+    """Return a booking's meetings from today on."""
+    return booking.to_state().meetings & (ALWAYS if booking.calendar is None else booking.calendar.days(now.day))
+
+
+def coming_rooms(booking: Booking, now: Moment) -> list[str]:
+    return [room.id for room in booking.to_state().rooms_during(coming_times(booking, now))]
+
+
+def coming_enrollments(booking: Booking, now: Moment) -> list[int]:
+    """Return the distinct enrollments of a booking's coming meetings, smallest first."""
+    requirements = booking.requirements if booking.room_count else headcount_as_seats(booking.requirements)
+    parts = times_by_enrollment(requirements, coming_times(booking, now), booking.calendar)
+    return sorted({seats for seats, part in parts if part}) or [requirements.seats]
+
+
+def _differing_fields(booking: Booking, question: Question, now: Moment) -> tuple[str, ...]:
+    rooms = " ".join(coming_rooms(booking, now))
+    current = Origin.of(booking.requirements)._replace(name=booking.full_name, room=rooms)
+    fields = []
+    for field, digest in question.all_digests.items():
+        if field == SEATS:
+            differs = _has_conflicting_enrollment(booking, question.listed[0].seats, now)
+        else:
+            differs = field_digest(field, current) != digest
+        if differs:
+            fields.append(field)
+    return tuple(fields)
+
+
+def _has_conflicting_enrollment(booking: Booking, listed: int, now: Moment) -> bool:
+    assert booking.origin is not None
+    merge = merge_enrollments(coming_enrollments(booking, now), booking.origin.seats, listed)
+    return merge == EnrollmentMerge.CONFLICT
+
+
+def _moves_to_listed_room(history: RequestHistory, asked: OpenQuestion, now: Moment) -> tuple[Change, ...]:
+    """Return no moves if the room is taken, or was listed for other times. The next import then tries it."""
+    booking = asked.booking
+    catalog = booking.term.catalog
+    room = asked.question.listed[0].room
+    if ROOM not in asked.fields or HOURS in asked.fields or DATES in asked.fields or room not in catalog.ids:
+        return ()
+    position = catalog.ids.index(room)
+    suitable = suitable_rooms(catalog, booking.faculty_id, booking.requirements, is_lab=booking.parameters.labs > 0)
+    wanted = coming_times(booking, now) - booking.times_in(position)
+    is_free = not catalog.bits[position] & ~Availability.of(history, booking.term.name).free_during(wanted)
+    if booking.room_count != 1 or not (suitable >> position & 1 and is_free):
+        return ()
+    return tuple(Change(*booking.key, old, room) for old in coming_rooms(booking, now) if old != room)

@@ -1,0 +1,98 @@
+"""Internal: the question that an import leaves in a booking's origin if it cannot apply the booking's row."""
+
+from __future__ import annotations
+
+import json
+from typing import Final, NamedTuple
+
+from projections.rooms.domain.origin import ANSWER, PERSONAL_DIGESTS, QUESTION, Origin
+from projections.rooms.domain.requirements import NamedTexts
+
+KEEP_MINE, USE_LIST = "mine", "list"
+
+NO_FREE_ROOM: Final = "no_room"
+"""The cause of a question whose change was refused. Every other cause is a `Conflict`."""
+
+WHOLE_ROWS: Final = "whole_rows"
+"""The only field of a question about rows that cannot be merged field by field. It has a digest of each row."""
+
+
+class Question(NamedTuple):
+    """Why a row was not applied. It names no person.
+
+    - `digests`: each field that was not applied, with a digest of the list's value
+    - `personal_digests`: the same for instructors and details. They are stored apart, because every erasure blanks them
+    - `listed`: what the first few rows state, as far as the question concerns it: name, enrollment, room and times
+    - `violation`: for a stopped section, the rule that its rows would break, and the meeting
+    - `answer`: KEEP_MINE or USE_LIST, until the next import has acted on it
+    - `overruled_cause`: the cause of an earlier question that got USE_LIST, if the values then met this obstacle
+    """
+
+    cause: str
+    digests: NamedTexts
+    personal_digests: NamedTexts = ()
+    listed: tuple[Origin, ...] = ()
+    violation: tuple[str, ...] = ()
+    answer: str = ""
+    overruled_cause: str = ""
+
+    @property
+    def lets_list_win(self) -> bool:
+        return self.answer == USE_LIST or (bool(self.overruled_cause) and not self.answer)
+
+    @property
+    def all_digests(self) -> dict[str, str]:
+        return dict((*self.digests, *self.personal_digests))
+
+    @property
+    def row_digests(self) -> list[str]:
+        return dict(self.digests).get(WHOLE_ROWS, "").split()
+
+    def to_stored(self) -> NamedTexts:
+        """Return the value of `Origin.question`."""
+        content = {
+            "cause": self.cause,
+            "digests": dict(self.digests),
+            "personal": [field for field, _ in self.personal_digests],
+            "listed": [dict(row.to_stored()) for row in self.listed],
+            "violation": self.violation,
+            "overruled": self.overruled_cause,
+        }
+        texts = {
+            ANSWER: self.answer,
+            QUESTION: json.dumps(content, ensure_ascii=False, separators=(",", ":")),
+            PERSONAL_DIGESTS: " ".join(digest for _, digest in self.personal_digests),
+        }
+        return tuple(sorted(pair for pair in texts.items() if pair[1]))
+
+    @staticmethod
+    def of(origin: Origin | None) -> Question | None:
+        """Return None if the origin has no question, or if an erasure or another program has made it unreadable."""
+        if origin is None or not origin.question:
+            return None
+        texts = dict(origin.question)
+        try:
+            content = json.loads(texts[QUESTION])
+            fields = content["personal"]
+            personal_digests = texts.get(PERSONAL_DIGESTS, "").split() or [""] * len(fields)
+            listed = [Origin.from_stored(_named_texts(row)) for row in content["listed"]]
+            question = Question(
+                str(content["cause"]),
+                _named_texts(content["digests"]),
+                _named_texts(dict(zip(fields, personal_digests, strict=True))),
+                tuple(row for row in listed if row is not None),
+                tuple(map(str, content["violation"])),
+                texts.get(ANSWER, ""),
+                str(content["overruled"]),
+            )
+        except (AttributeError, KeyError, RecursionError, TypeError, ValueError):
+            return None
+        return question if question.listed else None
+
+
+def with_question(origin: Origin, question: Question | None) -> Origin:
+    return origin._replace(question=question.to_stored() if question else ())
+
+
+def _named_texts(values: dict[str, object]) -> NamedTexts:
+    return tuple((str(name), str(text)) for name, text in values.items())
