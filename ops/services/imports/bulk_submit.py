@@ -144,6 +144,7 @@ class BulkSubmission:
         self.total = len(self._requests.keys() | self.results.keys())
         """The number of requests that have been sent or are to be sent."""
         self._bookings_to_withdraw = deque(preview.withdrawn_bookings)
+        self._unfinished_bookings = deque(preview.unfinished)
         self._effective_date = preview.since
         self._first_day = str(preview.first_day or "")
         # What remains of a cross-listed class is a part of a replacement, but no row.
@@ -277,7 +278,7 @@ class BulkSubmission:
         self.move_refusal = None
         self.mismatches.clear()
         self._require_keys()
-        if not (self._withdraw_missing_rows() and self._send_steps(stops_on_signals)):
+        if not (self._withdraw_unfinished() and self._withdraw_missing_rows() and self._send_steps(stops_on_signals)):
             self.is_halted = True
             return
         is_stalled = False
@@ -341,6 +342,12 @@ class BulkSubmission:
             self.ignored_notes[request.transaction_id] = PAST_CHANGED
         self._change_receipts.append(answer.receipt)
         return answer
+
+    def _withdraw_unfinished(self) -> bool:
+        """Withdraw the new bookings of an interrupted import. Return whether all of that was accepted."""
+        while self._unfinished_bookings and self._withdraw_part(self._unfinished_bookings[0]):
+            self._unfinished_bookings.popleft()
+        return not self._unfinished_bookings
 
     def _withdraw_missing_rows(self) -> bool:
         """Release the missing rows' bookings and dismiss their denials. Return whether all of that was accepted."""
@@ -451,10 +458,11 @@ class BulkSubmission:
             if part not in step.retries and any(each not in self.lost_bookings for each in part.former):
                 self._withdraw_part(part.wish)
 
-    def _withdraw_part(self, request: ImportedRequest) -> None:
+    def _withdraw_part(self, request: ImportedRequest | SupersededAllocation) -> bool:
         is_undo = self._sender.config.logged.format_level >= MOMENTS_LEVEL
-        self._release_allocation(request.transaction_id, request.faculty_id, IMPORT_UNDONE, is_undo=is_undo)
+        seq = self._release_allocation(request.transaction_id, request.faculty_id, IMPORT_UNDONE, is_undo=is_undo)
         self.results.pop(request.transaction_id, None)
+        return bool(seq)
 
     def _release_allocation(self, transaction_id: str, faculty_id: int, reason: str, *, is_undo: bool = False) -> int:
         """Release a booking and return the event, or 0 if the booking has changed since the preview."""

@@ -25,6 +25,10 @@ def is_edit(step: BookingStep) -> bool:
     return not (is_by_import(step) or is_closure or step.changes_only_question)
 
 
+def is_edited_replacement(booking: Booking) -> bool:
+    return bool(booking.replaced_bookings) and any(is_edit(booking.step_at(seq)) for seq in booking.correction_seqs)
+
+
 def is_answer_void(booking: Booking) -> bool:
     """Return whether an edit or an undo has followed the answer that the list's values are to be used."""
     question = Question.of(booking.origin) if booking.has_question else None

@@ -279,7 +279,7 @@ class ImportReport:
     def _describe_room_problem(self, index: int, row: PreviewRow, rooms: Sequence[str]) -> str:
         request = row.wish
         keeps_rooms = request.keeps_room or self._parsed_file.keeps_rooms
-        is_new = not (row.is_known or row.former or row.conflict)
+        is_new = not (row.is_known or row.former or row.conflict or row.is_returning)
         if not (keeps_rooms and is_new):
             return ""
         problems = list(self._describe_other_named_rooms(self._parsed_file.requests[index], rooms))
@@ -344,6 +344,8 @@ class ImportReport:
             yield translate("taken_dates.again", room=latest.nearly_free_room)
         for label in first.gone:
             yield translate("imports.notes.gone", label=label)
+        if first.is_returning:
+            yield translate("imports.notes.returning")
         if first.is_kept:
             yield translate("imports.notes.kept")
         if first.has_other_features:

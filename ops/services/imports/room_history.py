@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from itertools import chain
 
 from ops.services.imports.edit_history import is_by_import
@@ -16,18 +17,37 @@ from projections.rooms.planning.term_bookings import RoomSources
 
 
 def read_room_sources(history: RequestHistory, term: str) -> dict[int, RoomSources]:
-    """Return the sources of each corrected booking's rooms, by the event that confirmed it."""
+    """Return the sources of the rooms of each booking that was corrected, or has taken over a chosen room.
+
+    The key is the event that confirmed the booking.
+    """
     closure_seqs = {change.seq for change in history.terms[term].closure_changes}
-    sources: dict[int, RoomSources] = {}
-    for booking in sorted(history.revised_bookings(term), key=lambda each: each.number):
-        own = _trace_rooms(booking, closure_seqs)
-        # A replacement returns to the room of its predecessor, which someone may have chosen by hand.
-        for predecessor in booking.replaced_bookings:
-            if predecessor.answered_seq in sources and _named_room(predecessor) == _named_room(booking):
-                inherited = sources[predecessor.answered_seq].by_hand - {_named_room(booking)}
-                own = own._replace(by_hand=own.by_hand | inherited)
-        sources[booking.answered_seq] = own
+    revised = history.revised_bookings(term)
+    sources = {booking.answered_seq: _trace_rooms(booking, closure_seqs) for booking in revised}
+    # A replacement gets the rooms of its predecessor, and needs no correction if it was given them at once.
+    moved = [booking for booking in revised if sources[booking.answered_seq].by_hand]
+    while moved:
+        successors = [booking for booking in history.successors_of(moved) if booking.confirmed_seq]
+        moved = []
+        for booking in successors:
+            own = sources.get(booking.answered_seq) or _first_sources(booking)
+            if inherited := _inherited_rooms(booking, sources) - own.by_hand:
+                sources[booking.answered_seq] = own._replace(by_hand=own.by_hand | inherited)
+                moved.append(booking)
     return sources
+
+
+def _inherited_rooms(booking: Booking, sources: Mapping[int, RoomSources]) -> frozenset[int]:
+    """Return the rooms that were chosen by hand for a booking's predecessors, unless its row overrode that choice."""
+    inherited = frozenset[int]()
+    rooms = {room for room, _, _ in booking.placements}
+    for predecessor in booking.replaced_bookings:
+        chosen = sources.get(predecessor.answered_seq, RoomSources()).by_hand
+        # A later import may have changed the named room. That is a conflict, and does not end the edit.
+        has_same_named_room = _named_room(predecessor) == _named_room(booking.at(0))
+        if has_same_named_room or not rooms <= chosen:
+            inherited |= chosen
+    return inherited - {_named_room(booking)}
 
 
 def _trace_rooms(booking: Booking, closure_seqs: set[int]) -> RoomSources:

@@ -15,7 +15,7 @@ from ops.config.catalog_file import configured_catalog
 from ops.config.time_zone import configured_zone, current_moment
 from ops.lists.list_options import BookedPart, ListedBooking, TermDetails
 from ops.services.imports.continuation import continuable_imports
-from ops.services.imports.edit_history import is_answer_void, is_by_import
+from ops.services.imports.edit_history import is_answer_void, is_by_import, is_edited_replacement
 from ops.services.imports.room_history import read_room_sources
 from ops.services.imports.unseated_meetings import read_unseated_meetings
 from ops.services.outside_accounts import university_domains
@@ -35,6 +35,7 @@ from projections.rooms.planning.preview_results import ListPreview
 from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.term_bookings import ImportHistory
 from projections.rooms.queries.pending_decisions import open_denials
+from projections.rooms.queries.undo import state_in_current_term
 
 _IMPORT_REASONS: Final = ROW_CHANGED, ROW_MISSING, HOURS_CHANGED, IMPORT_UNDONE
 
@@ -215,14 +216,19 @@ def read_import_history(history: RequestHistory | None, term: str) -> ImportHist
     dismissed: set[int] = set()
     undone: set[int] = set()
     amended = {}
+    last_states = {}
     for booking in history.bookings(term, (RELEASED, DENIED)):
-        if _release_or_dismissal_reason(booking) in _IMPORT_REASONS:
+        reason = _release_or_dismissal_reason(booking)
+        if reason == ROW_MISSING and booking.confirmed_seq and (booking.revision_seqs or booking.replaced_bookings):
+            last_states[booking.answered_seq] = state_in_current_term(booking.at(booking.ended_seq - 1))
+        if reason in _IMPORT_REASONS:
             withdrawn.add(booking.answered_seq)
         elif booking.dismissed_seq:
             dismissed.add(booking.answered_seq)
         if booking.is_undone:
             undone.add(booking.answered_seq)
-    for booking in history.revised_bookings(term):
+    revised = history.revised_bookings(term)
+    for booking in revised:
         if not booking.requirements.origin and (requirements := _imported_requirements(booking)) is not None:
             amended[booking.answered_seq] = requirements
     room_sources = read_room_sources(history, term)
@@ -235,7 +241,7 @@ def read_import_history(history: RequestHistory | None, term: str) -> ImportHist
         if booking.parameters.policy == OVER_CAPACITY
         for room in booking.proposed_room_ids
     }
-    cancelled_dates = {booking.answered_seq: _cancelled_dates(booking) for booking in history.revised_bookings(term)}
+    cancelled_dates = {booking.answered_seq: _cancelled_dates(booking) for booking in revised}
     unseated = read_unseated_meetings(history, term, set(continuable.values()))
     return ImportHistory(
         withdrawn,
@@ -249,7 +255,9 @@ def read_import_history(history: RequestHistory | None, term: str) -> ImportHist
         room_sources,
         cancelled_dates,
         unseated,
-        void_answers={booking.answered_seq for booking in history.revised_bookings(term) if is_answer_void(booking)},
+        void_answers={booking.answered_seq for booking in revised if is_answer_void(booking)},
+        edited={booking.answered_seq for booking in revised if is_edited_replacement(booking)},
+        last_states=last_states,
     )
 
 

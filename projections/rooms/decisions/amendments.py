@@ -292,7 +292,7 @@ def _with_date_range(
     # A start that the user states is booked as given, even if it is over.
     if not (scope.is_default and (range_fields.get("weeks") or range_fields.get("first"))):
         added_days &= whole_days_within(scope.times)
-    return series.without_days(scope.times - kept_days).with_days_added(added_days)
+    return series.with_shorter_range(scope.times - kept_days).with_days_added(added_days)
 
 
 def _with_rule_for_breaks(series: Series, stated: Requirements, scope: DateScope) -> Series:

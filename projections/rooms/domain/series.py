@@ -318,6 +318,15 @@ class Series:
         """Extend the range by these whole days."""
         return replace(self, days=self.days | days)._without_overlaps()
 
+    def with_shorter_range(self, scope: Times) -> Series:
+        """Like `without_days`, but forget the moves within `scope`. They must not return as cancellations."""
+        days = whole_days_within(scope)
+        exceptions = dict(self.exceptions)
+        for actual, original in self.moved_meetings.items():
+            if self._overlaps_times(days, actual) and self._overlaps_times(days, original):
+                del exceptions[original]
+        return replace(self, exceptions=exceptions).without_days(scope)
+
     def without_days(self, scope: Times) -> Series:
         """Take `scope` out of the range, with the meetings that were moved into it."""
         days = whole_days_within(scope)

@@ -468,7 +468,7 @@ class _SectionCheck:
             is_new_part = new.key not in earlier_keys and _is_same_activity(new, old)
             if meeting in new.meetings and (new.succeeds(old) or is_new_part):
                 same_time.append((new, meeting))
-            elif new.succeeds(old):
+            elif new.succeeds(old) and len(new.stored.names) >= len(old.stored.names):  # unless it left its class
                 same_day += [(new, other) for other in new.meetings - old.meetings if other.day == meeting.day]
         return same_time or same_day
 

@@ -12,14 +12,14 @@ from projections.rooms.planning.import_check import ImportCheck, SectionKey, Vio
 from projections.rooms.planning.import_options import ImportOptions as ImportOptions
 from projections.rooms.planning.import_options import ListContext
 from projections.rooms.planning.imported_request import ImportedRequest as ImportedRequest
-from projections.rooms.planning.matching.list_comparison import ListComparison
+from projections.rooms.planning.matching.list_comparison import Conflict, ListComparison
 from projections.rooms.planning.matching.stopped_sections import rows_to_check, stop_sections
 from projections.rooms.planning.preview_results import ListPreview as ListPreview
 from projections.rooms.planning.preview_results import PreviewMove as PreviewMove
 from projections.rooms.planning.preview_results import PreviewRow as PreviewRow
 from projections.rooms.planning.preview_results import RowsByIndex, since_in_effect
 from projections.rooms.planning.solver.planner import Progress, plan_rooms
-from projections.rooms.planning.term_bookings import Outcomes
+from projections.rooms.planning.term_bookings import Outcomes, TermBooking
 from projections.rooms.planning.term_bookings import SupersededAllocation as SupersededAllocation
 from projections.rooms.planning.trial.booking_changes import BookingChanges, with_steps
 from projections.rooms.planning.trial.dry_run import DryRun
@@ -114,6 +114,8 @@ class ImportPreview:
         options = self._apply_term_rules(open_term, options, context)
         outcomes = list(self._dry_run.state.outcomes_in(open_term))
         comparison = ListComparison(requests, self._dry_run.state, open_term, outcomes, options, context)
+        if comparison.unfinished:
+            return self._run_without(comparison.unfinished, requests, term, options, planner, context, earlier)
         try_import = partial(self._try, comparison, term, outcomes, options, planner, context, earlier)
         stopped_sections: set[SectionKey] = set()
         violations: dict[int, Violation] = {}
@@ -128,6 +130,27 @@ class ImportPreview:
             self._dry_run = restore()
             self._apply_term_rules(self._dry_run.term(term), options, context)
         return self._finish(try_import(), term, comparison, violations)
+
+    def _run_without(
+        self,
+        unfinished: Sequence[TermBooking],
+        requests: Sequence[ImportedRequest],
+        term: str,
+        options: ImportOptions,
+        planner: RoomPlanner,
+        context: ListContext,
+        earlier: ListPreview | None,
+    ) -> ListPreview:
+        """Withdraw the new bookings of an interrupted import, and go on as if they had never existed."""
+        open_term = self._dry_run.term(term)
+        withdrawn = [booking.as_superseded(open_term, options.since) for booking in unfinished]
+        for allocation in withdrawn:
+            self._dry_run.release(allocation.transaction_id, allocation.faculty_id)
+        seqs = {booking.outcome.seq for booking in unfinished}
+        history = context.history
+        history = history._replace(withdrawn=seqs.union(history.withdrawn), undone=seqs.union(history.undone))
+        preview = self._run(requests, term, options, planner, context._replace(history=history), earlier)
+        return preview._replace(unfinished=[*withdrawn, *preview.unfinished])
 
     def _finish(
         self, preview: ListPreview, term: str, comparison: ListComparison, violations: Mapping[int, Violation]
@@ -217,6 +240,7 @@ class ImportPreview:
             rows |= rows_with_nearly_free_rooms(dry_run, open_term, rows)
         rows |= rows_with_held_rooms(dry_run, open_term, rows)
         rows |= rows_with_clashes(dry_run, open_term, rows, preview.withdrawn_bookings, outcomes, context.history)
+        rows |= _rows_with_remaining_conflicts(rows, comparison)
         for index in comparison.answers.kept_rows:
             rows[index] = rows[index]._replace(is_kept=True)
         for index, row in enumerate(comparison.rows):
@@ -249,6 +273,19 @@ def _with_violations(
         if violation := violations.get(index if row.same_as is None else row.same_as):
             rows[index] = rows[index]._replace(violation=violation)
     return preview._replace(rows=rows)
+
+
+def _rows_with_remaining_conflicts(rows: RowsByIndex, comparison: ListComparison) -> RowsByIndex:
+    """Return the rows whose new bookings have taken over a value that the list has changed too."""
+    conflicting = {}
+    for index, compared in enumerate(comparison.rows):
+        row = rows[index]
+        if compared.inherited and compared.inherited.conflicts and row.has_room and not row.is_refused:
+            conflicts = compared.inherited.conflicts
+            fields = {conflict.field for conflict in conflicts}
+            changes = [*(change for change in row.changes if change.field not in fields), *conflicts]
+            conflicting[index] = row._replace(conflict=Conflict.CORRECTED, is_replaced_in_part=True, changes=changes)
+    return conflicting
 
 
 def _rows_with_earlier_plan(rows: RowsByIndex, earlier: ListPreview) -> RowsByIndex:

@@ -63,7 +63,7 @@ class RowQuestion(NamedTuple):
         ("unseated",),
         ("violation",),
         ("elsewhere", "usual_room", "taken_dates", "unplaced", "nearly_free_room"),
-        ("question", "is_kept", "is_replaced_in_part", "is_dismissed"),
+        ("question", "is_kept", "is_replaced_in_part", "is_dismissed", "is_returning"),
     ],
 )
 class PreviewRow(NamedTuple):
@@ -104,6 +104,7 @@ class PreviewRow(NamedTuple):
     is_kept: Whether it differs from its booking, but someone has answered that the booking stays as it is.
     is_replaced_in_part: Whether it gets a new booking, although a field of that one is in conflict.
     is_dismissed: Whether it was denied before, and someone has dismissed the denial.
+    is_returning: Whether it has returned to its list, and takes over the edits of the booking that was released.
     """
 
     wish: ImportedRequest
@@ -148,6 +149,7 @@ class PreviewRow(NamedTuple):
     is_kept: bool = False
     is_replaced_in_part: bool = False
     is_dismissed: bool = False
+    is_returning: bool = False
 
     @property
     def request(self) -> ImportedRequest:
@@ -230,7 +232,7 @@ class UnlistedMember(NamedTuple):
         ("crowded_count",),
         ("listed_crowded_count",),
         ("held_back", "rows_at_risk"),
-        ("questions",),
+        ("questions", "unfinished"),
     ],
 )
 class ListPreview(NamedTuple):
@@ -260,6 +262,7 @@ class ListPreview(NamedTuple):
     held_back, rows_at_risk: What concerns the faculty's other list, of classes or exams; see `ListComparison`.
     questions: The corrections that record questions and act on answers. They are sent last, and belong to no import.
         Those without a `read_seq` concern bookings that the import changes too.
+    unfinished: The new bookings of an interrupted import, which are withdrawn before all other steps.
     """
 
     rows: Sequence[PreviewRow]
@@ -289,6 +292,7 @@ class ListPreview(NamedTuple):
     held_back: Sequence[UnpairedBooking] = ()
     rows_at_risk: Sequence[int] = ()
     questions: Sequence[CorrectPlacements] = ()
+    unfinished: Sequence[SupersededAllocation] = ()
 
     @property
     def is_term_over(self) -> bool:
@@ -341,6 +345,7 @@ class ListPreview(NamedTuple):
             else:
                 faculty_ids.update(amendment.faculty_id for amendment in step.amendments)
         faculty_ids.update(member.booking.faculty_id for member in self.missing_members if member.is_removed)
+        faculty_ids.update(allocation.faculty_id for allocation in self.unfinished)
         return faculty_ids | {booking.faculty_id for booking in self.withdrawn_bookings}
 
     @property

@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from typing import NamedTuple, TypeAlias
 
 from projections.rooms.domain.date_scope import date_scope
+from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.headcount import headcount_as_seats
 from projections.rooms.domain.meeting_times import Hours, is_weekly
 from projections.rooms.domain.origin import KEPT_LATER, Origin
@@ -47,7 +48,13 @@ class RoomSources(NamedTuple):
 @added_fields(
     "moved",
     "undone",
-    later=[("continuable",), ("over_capacity",), ("room_sources", "cancelled_dates"), ("unseated",), ("void_answers",)],
+    later=[
+        ("continuable",),
+        ("over_capacity",),
+        ("room_sources", "cancelled_dates"),
+        ("unseated",),
+        ("void_answers", "edited", "last_states"),
+    ],
 )
 class ImportHistory(NamedTuple):
     """What only the history knows about a term's requests, each named by the event that confirmed or denied it.
@@ -65,6 +72,8 @@ class ImportHistory(NamedTuple):
     - `cancelled_dates`: the moved and dated meetings that were cancelled by hand
     - `unseated`: by id, the meetings that each continuable import may have been interrupted before seating
     - `void_answers`: they were edited after someone had answered that the list's values are to be used
+    - `edited`: they replace other bookings, and someone has changed them since their import
+    - `last_states`: how the bookings that an import released as missing were before, unless they cannot have had edits
     """
 
     withdrawn: Collection[int] = frozenset()
@@ -79,6 +88,8 @@ class ImportHistory(NamedTuple):
     cancelled_dates: Mapping[int, Collection[Occurrence]] = {}
     unseated: Mapping[str, MeetingsByBooking] = {}
     void_answers: Collection[int] = frozenset()
+    edited: Collection[int] = frozenset()
+    last_states: Mapping[int, BookingState] = {}
 
 
 class SupersededAllocation(NamedTuple):

@@ -179,7 +179,7 @@ class _ImportReader:
         obstacle = Obstacle.BOOKED_AGAIN if is_booked_again else None
         if booking.dismissed_seq in self.seqs:
             yield _build_change(UndoAction.REINSTATE, booking, obstacle)
-        if ended_seq in self.seqs:
+        if ended_seq in self.seqs and not booking.is_undone:  # it may be the unfinished work of an earlier import
             change = _build_change(UndoAction.REINSTATE, booking, obstacle)._replace(released_seq=ended_seq)
             yield self._limit_release_change(change, booking, ended_seq)
         first_seq = next((seq for seq in booking.revision_seqs if seq in self.seqs), None)

@@ -59,7 +59,11 @@ class Answers:
         for booking in bookings if options.changes_bookings else ():
             question = None if booking.outcome.seq in history.void_answers else Question.of(booking.origin)
             question = given.get(booking.request.key, question)
-            if booking.is_active and question is not None and (question.answer or question.lets_list_win):
+            if question is None or not booking.is_active:
+                continue
+            if question.answer and booking.origin.is_unfinished:  # either answer accepts the booking as it is
+                booking.origin = booking.origin._replace(is_unfinished=False, question=())
+            elif question.answer or question.lets_list_win:
                 self._questions[booking] = question
         if any(question.row_digests for question in self._questions.values()):
             self._apply_to_whole_rows(rows)

@@ -8,9 +8,12 @@ from enum import StrEnum
 from typing import NamedTuple
 
 from projections.rooms.commands import Amendment
+from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.planning.imported_request import ImportedRequest
-from projections.rooms.planning.matching.row_changes import FieldChange
+from projections.rooms.planning.matching.list_row import ListRow
+from projections.rooms.planning.matching.raised_enrollments import ListedEnrollment
+from projections.rooms.planning.matching.row_changes import ROOM, SEATS, FieldChange
 from projections.rooms.planning.term_bookings import TermBooking
 
 
@@ -41,6 +44,8 @@ class Conflict(StrEnum):
     """The row names another instructor but no account, so the former instructor's account would keep the class."""
     FAILED_CHECK = "failed_check"
     """The section's rows would lose a meeting or an edit by hand; see `import_check`."""
+    UNFINISHED = "unfinished"
+    """An interrupted import did not finish the row's new booking, which someone has edited since."""
 
     @property
     def can_be_overruled(self) -> bool:
@@ -54,7 +59,29 @@ class Conflict(StrEnum):
         )
 
 
-@added_fields("first_day")
+class InheritedEdits(NamedTuple):
+    """What a row's new booking takes over once it exists; see `inherited_edits`.
+
+    - `chosen_rooms`: the rooms that its predecessors' meetings keep
+    - `enrollment`: the list's new number, if only the meetings that were not raised above it are to get it
+    - `conflicts`: the edited values that stay although the list has changed them too
+    - `other_fields`: those of their fields that are neither the enrollment nor the room
+    - `released`: its predecessors as they were, if an earlier import has released them
+    """
+
+    row: ListRow
+    chosen_rooms: frozenset[str] = frozenset()
+    enrollment: ListedEnrollment | None = None
+    conflicts: tuple[FieldChange, ...] = ()
+    other_fields: tuple[str, ...] = ()
+    released: tuple[BookingState, ...] = ()
+
+    @property
+    def conflicting_fields(self) -> list[str]:
+        return [*(change.field for change in self.conflicts if change.field in (SEATS, ROOM)), *self.other_fields]
+
+
+@added_fields("first_day", later=[("inherited",)])
 class RowComparison(NamedTuple):
     """What to do for a row. Without a `booking` or a `conflict`, `request` is sent as a new request.
 
@@ -69,6 +96,7 @@ class RowComparison(NamedTuple):
     - `other_lists`: for a new row, its section's bookings at overlapping times that other lists made
     - `room_amendment`: if the booking is to move to the row's room, the amendment that records this
     - `first_day`: for a row whose section was released before, the day from which it is booked again
+    - `inherited`: for a new request, the edits by hand that it takes over
     """
 
     request: ImportedRequest
@@ -85,3 +113,4 @@ class RowComparison(NamedTuple):
     other_lists: Sequence[TermBooking] = ()
     room_amendment: Amendment | None = None
     first_day: date | None = None
+    inherited: InheritedEdits | None = None

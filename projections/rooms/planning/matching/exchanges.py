@@ -10,7 +10,8 @@ from collections.abc import Collection, Sequence
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.planning.connected_groups import connected_groups
 from projections.rooms.planning.matching.comparison_results import Conflict, RowComparison
-from projections.rooms.planning.matching.regrouping import Exchange, find_edits
+from projections.rooms.planning.matching.regrouping import Exchange, has_edited_meetings
+from projections.rooms.planning.matching.row_changes import ROOM
 from projections.rooms.planning.matching.row_comparer import RowComparer
 from projections.rooms.planning.matching.row_merger import RowMerger
 from projections.rooms.planning.matching.row_pairing import ListRow
@@ -39,21 +40,33 @@ class ExchangeFinder:
             comparison = self._compared[row.index]
             if bookings := {*row.former, *comparison.former} - {comparison.booking}:
                 self._replaced[row] = sorted(bookings, key=lambda booking: booking.outcome.seq)
+        exchanges = self._exchanges_of_returning_rows(rows)
         if not self._replaced:
-            return []
+            return exchanges
         running_sections = self._running_sections(rows)
-        exchanges = []
         for group in connected_groups(self._replaced):
             active = list({each: None for row in group for each in self._replaced[row] if each.is_active})
             self._accept_finished_parts(group, active, running_sections)
-            is_corrected = any(map(self._merger.corrected_fields, active))
-            is_edited, loses_edits = find_edits(group, active, self._term, self._since)
-            conflict = self._find_conflict(group, loses_edits=is_corrected or loses_edits)
+            conflict = self._find_conflict(group, active)
             if conflict is None:
-                exchanges.append(Exchange(sorted(row.index for row in group), is_edited or is_corrected))
+                exchanges.append(Exchange(sorted(row.index for row in group), any(map(self._is_edited, active))))
             else:
                 self._share_conflict(group, conflict)
         return exchanges
+
+    def _exchanges_of_returning_rows(self, rows: Sequence[ListRow]) -> list[Exchange]:
+        """Group the rows that take over the edits of the same released bookings."""
+        predecessors = {}
+        for row in rows:
+            edits = self._compared[row.index].inherited
+            if edits is not None and edits.released:
+                predecessors[row.index] = [(old.faculty_id, old.transaction_id) for old in edits.released]
+        return [Exchange(sorted(group), is_edited=True) for group in connected_groups(predecessors)]
+
+    def _is_edited(self, booking: TermBooking) -> bool:
+        if self._merger.corrected_fields(booking) or booking.is_moved_by_hand:
+            return True
+        return has_edited_meetings(booking, self._term, self._since)
 
     def _accept_finished_parts(
         self, group: Sequence[ListRow], active: Sequence[TermBooking], running_sections: Collection[tuple[str, ...]]
@@ -68,14 +81,33 @@ class ExchangeFinder:
             for row in finished:
                 self._compared[row.index] = RowComparison(row.request, self._replaced[row][0])
 
-    def _find_conflict(self, group: Sequence[ListRow], *, loses_edits: bool) -> Conflict | None:
+    def _find_conflict(self, group: Sequence[ListRow], active: Sequence[TermBooking]) -> Conflict | None:
         for row in group:
             if conflict := self._compared[row.index].conflict:
                 return conflict
         # A row that only needs a new request, say for a lab, has merged the edits already. A regrouped one cannot.
-        is_regrouped = any(row.former for row in group)
-        is_overruled = any(map(self._comparer.list_overrides_booking, group))
-        return Conflict.CORRECTED if loses_edits and is_regrouped and not is_overruled else None
+        if not any(row.former for row in group) or any(map(self._comparer.list_overrides_booking, group)):
+            return None
+        conflict = None
+        for booking in active:
+            fields = self._comparer.inheritance.other_edited_fields(booking)
+            heirs = [row for row in group if booking in self._replaced[row]]
+            if len(heirs) > 1 and self._comparer.inheritance.has_room_chosen_for_some_meetings(booking):
+                fields.add(ROOM)
+            if fields:
+                conflict = Conflict.CORRECTED
+                self._name_edits(heirs, booking, sorted(fields))
+        return conflict
+
+    def _name_edits(self, rows: Sequence[ListRow], booking: TermBooking, fields: Sequence[str]) -> None:
+        """Add to the rows' changes the edits that keep them from replacing a booking."""
+        for row in rows:
+            comparison = self._compared[row.index]
+            if comparison.booking is None:
+                edits = list(self._merger.describe(row, booking, fields, fields))
+                edited_fields = {edit.field for edit in edits}
+                changes = [change for change in comparison.changes if change.field not in edited_fields]
+                self._compared[row.index] = comparison._replace(changes=[*changes, *edits])
 
     def _share_conflict(self, group: Sequence[ListRow], conflict: Conflict) -> None:
         for row in group:

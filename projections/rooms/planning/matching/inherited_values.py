@@ -45,7 +45,8 @@ def with_kept_values(row: ListRow, bookings: Sequence[TermBooking]) -> ListRow:
 
 def with_origin(request: ImportedRequest, requirements: Requirements, origin: Origin) -> ImportedRequest:
     """Return a new request. A question stays with the booking that it was asked about."""
-    return request._replace(fit=requirements._replace(origin=origin._replace(question=()).to_stored()))
+    origin = origin._replace(question=())
+    return request._replace(fit=requirements._replace(origin=origin.to_stored()))
 
 
 def _with_kept_enrollments(row: ListRow, bookings: Sequence[TermBooking]) -> ListRow:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from projections.rooms.commands import Amendment
@@ -33,6 +33,7 @@ from projections.rooms.planning.matching.row_kinds import RowKinds
 from projections.rooms.planning.matching.row_merger import RowMerger
 from projections.rooms.planning.matching.row_pairing import ListRow, RowPairing
 from projections.rooms.planning.matching.section_spelling import with_known_spellings
+from projections.rooms.planning.matching.unfinished_bookings import find_unfinished_bookings
 from projections.rooms.planning.matching.untimed_rows import pair_reinterpreted_rows, untimed_keys, untimed_request
 from projections.rooms.planning.term_bookings import (
     Outcomes,
@@ -68,6 +69,7 @@ class ListComparison:
     - `list_rows`: the rows with meeting times, by index
     - `askable`: by faculty id and transaction id, the bookings in which this import may record a question
     - `questioned`: the keys of those that have one, and whose rows this list has or lacks
+    - `unfinished`: the new bookings of an interrupted import. Withdraw them, and compare the list again
     """
 
     def __init__(
@@ -108,6 +110,8 @@ class ListComparison:
         self.handovers: dict[int, dict[Occurrence, int]] = {}
         self.meeting_edits: dict[int, MeetingEdits] = {}
         self.unseated = context.history.unseated.get(context.continued_id, {})
+        self.questioned: list[tuple[int, str]] = []
+        self.unfinished: list[TermBooking] = []
         self._compare(requests)
 
     def _compare(self, requests: Sequence[ImportedRequest]) -> None:
@@ -122,8 +126,10 @@ class ListComparison:
 
         # Decide what to do for each row on its own.
         self.list_rows = {row.index: row for row in rows}
+        answered_keys = {key for key, _ in self._options.answers}
+        questioned = [each for each in bookings if each.origin.question or each.request.key in answered_keys]
         self.answers = Answers(rows, bookings, self._options, self._context.history)
-        questioned = [booking for booking in bookings if booking.origin.question or self.answers.question_of(booking)]
+        unfinished = find_unfinished_bookings(bookings, self._outcomes) if self._context.follows_steps else {}
         self._comparer = RowComparer(
             self._term,
             self._options,
@@ -134,6 +140,7 @@ class ListComparison:
             unpaired,
             withdrawn,
             self.answers,
+            unfinished,
         )
         remainders = self._remove_missing_members(rows, bookings, len(requests))
         rows += remainders
@@ -159,9 +166,26 @@ class ListComparison:
         self.rows = [compared[index] for index in range(len(requests))]
         self.remainders = [compared[row.index] for row in remainders]
         self.askable = {booking.request.key: booking for booking in self._find_askable_bookings(bookings)}
-        addressed = {*self._pairing.paired, *self.missing} if questioned else set()
-        keys = [booking.request.key for booking in questioned if booking in addressed]
-        self.questioned = [key for key in keys if key in self.askable]
+        self._find_addressed_bookings(questioned, unfinished)
+
+    def _find_addressed_bookings(
+        self, questioned: Sequence[TermBooking], unfinished: Mapping[TermBooking, Sequence[TermBooking]]
+    ) -> None:
+        """Fill `questioned` and `unfinished` with those of the bookings that this list has a row for, or lacks."""
+        paired = self._pairing.paired
+        missing = {*self.missing, *self.missing_members}
+        released = missing if self._options.releases_missing else set()
+        for booking in questioned:
+            if booking.request.key in self.askable and (booking in paired or booking in missing):
+                self.questioned.append(booking.request.key)
+        for booking, replaced in unfinished.items():
+            is_addressed = any(each in paired or each in released for each in (booking, *replaced))
+            if is_addressed and booking.request.key in self.askable:
+                if booking.outcome.seq not in self._context.history.edited:
+                    self.unfinished.append(booking)
+                elif self._options.replaces and booking.origin.is_unfinished:
+                    booking.origin = booking.origin._replace(is_unfinished=False)
+                    self.questioned.append(booking.request.key)
 
     def _find_askable_bookings(self, bookings: Sequence[TermBooking]) -> list[TermBooking]:
         if not (self._context.is_operator and self._context.follows_steps) or self._is_term_over:

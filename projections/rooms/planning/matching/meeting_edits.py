@@ -131,7 +131,11 @@ class MeetingEdits:
         cancelled = {new for old, new in successors.items() if old not in moved}
         series = Series.of(merged, self.calendar)
         dates = (series.cancelled_dates - self.removed) | cancelled
-        dormant = {meeting for meeting in self.removed if not _skips_date(listed, meeting.day)} | self.dormant
+        # A move that has lost its new meeting must not return as a cancellation.
+        kept = self.merge(listed)
+        ended_moves = {original for actual, original in self.originals.items() if actual not in kept}
+        dormant = {meeting for meeting in self.removed - ended_moves if not _skips_date(listed, meeting.day)}
+        dormant |= self.dormant
         recorded = replace(series, cancelled_dates=dates)
         recorded = recorded.with_dormant_cancellations(dormant.difference(successors, listed))
         return merged if recorded == series else with_series(merged, recorded)

@@ -8,7 +8,7 @@ A section can have several bookings, and a booking several sections. These rules
 4. Otherwise all bookings that exchange meetings are replaced, or none.
 5. The new rooms are requested before the old ones are released, unless nothing else fits.
 6. Only a list that releases missing sections is complete. Otherwise absent members stay, and an unclear move conflicts.
-7. An edit by hand stops a replacement, except that a single booking passes on its cancelled dates.
+7. The new bookings take over the edits that `inherited_edits` names. Any other edit by hand stops a replacement.
 
 This module decides what replaces what. `planning.trial.replacements` finds the rooms (rules 4 and 5).
 """
@@ -254,28 +254,17 @@ def sections_of(item: _Item) -> list[Section]:
     return list(zip(faculty_ids, item.names, strict=False))
 
 
-def find_edits(rows: Sequence[ListRow], bookings: Sequence[TermBooking], term: Term, since: str) -> tuple[bool, bool]:
-    """Return whether single coming meetings of these bookings were edited, and whether the rows would lose that."""
-    has_cancelled = has_moved = has_other_room = False
-    for booking in bookings:
-        current = booking.outcome.fit
-        # It has more rooms than it needs at once if only some of its meetings were moved.
-        has_other_room |= booking.is_moved_by_hand and len(booking.rooms(term, since)) > sum(booking.room_counts)
-        if is_booked_by_date(current):
-            if edits := MeetingEdits.between(booking.origin.times, current, term.calendar, since):
-                has_cancelled |= bool(edits.removed)
-                has_moved |= bool(edits.added)
-        elif booking.outcome.now is not None and current.hours:
-            calendar = week_numbering_calendar(current, term.calendar)
-            if calendar is None:
-                continue
-            has_cancelled |= any(str(each.day) >= since for each in Series.of(current, calendar).cancelled_meetings)
-            has_moved |= any(day >= since for day, _, _ in {*current.dates} - {*stated_times(current).dates})
-    is_edited = has_cancelled or has_moved or has_other_room
-    # Each member of a class can keep a moved meeting, but the parts of one section cannot share it.
-    names = [name for row in rows for name in row.names]
-    is_divided = len(names) > len(set(names))
-    return is_edited, has_other_room or (is_edited and len(bookings) > 1) or (has_moved and is_divided)
+def has_edited_meetings(booking: TermBooking, term: Term, since: str) -> bool:
+    """Return whether single coming meetings of a booking were cancelled or moved."""
+    current = booking.outcome.fit
+    if is_booked_by_date(current):
+        edits = MeetingEdits.between(booking.origin.times, current, term.calendar, since)
+        return bool(edits and (edits.removed or edits.added))
+    calendar = week_numbering_calendar(current, term.calendar)
+    if booking.outcome.now is None or not current.hours or calendar is None:
+        return False
+    has_cancelled = any(str(each.day) >= since for each in Series.of(current, calendar).cancelled_meetings)
+    return has_cancelled or any(day >= since for day, _, _ in {*current.dates} - {*stated_times(current).dates})
 
 
 def is_part_of(row: ListRow, bookings: Sequence[TermBooking]) -> bool:

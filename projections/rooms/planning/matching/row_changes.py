@@ -47,6 +47,8 @@ SECTIONS: Final = "sections"
 DETAILS: Final = "details."
 """Precedes the name of a detail in the name of its field."""
 
+INSTRUCTOR: Final = DETAILS + "instructor"
+
 TIMES, LIST = "times", "list"
 """Further fields of a `FieldChange`. Hours and dates are merged separately, but shown together as times."""
 
@@ -209,7 +211,7 @@ class RowDifferences:
         # Only a denied row that someone requested again by hand has its room counts in its origin.
         is_requested_by_hand = bool(booking.origin.room_counts)
         if booking.outcome.now is None and not is_requested_by_hand:
-            return set()
+            return self._inherited_fields(booking) if booking.origin.replaces else set()
         current = Origin.of(booking.outcome.fit)
         imported = booking.origin
         fields = set(self._differing_times(self._regular_times(booking), imported.times, booking))
@@ -217,12 +219,7 @@ class RowDifferences:
             fields.remove(HOURS)  # the class is over at both the imported and the edited hours
         if DATES in fields and not is_regular_series(current.times):
             fields.add(HOURS)
-        if {current.seats, *self._later_enrollments(booking)} != {imported.seats}:
-            fields.add(SEATS)
-        # A substitute whose meetings are over is no longer a correction.
-        fit = booking.outcome.fit
-        if not (imported.has_accounts(fit.accounts) or imported.has_accounts(self.instructors.remaining(fit))):
-            fields.add(ACCOUNTS)
+        fields |= self._inherited_fields(booking)
         # Until features could be amended, an import recorded new ones only in the origin.
         is_amended = booking.outcome.fit.needs != booking.request.requirements.needs
         if current.needs != imported.needs and (is_amended or is_requested_by_hand):
@@ -231,10 +228,38 @@ class RowDifferences:
             fields.add(ROOMS)
         if booking.displayed_name != booking.names[0]:
             fields.add(SECTIONS)
-        if booking.is_moved_by_hand and imported.has_kept_rooms and imported.room not in self._current_rooms(booking):
-            fields.add(ROOM)
         details = set(current.details) ^ set(imported.details)
         return fields | {DETAILS + name for name, _ in details if _is_listed_detail(name, booking)}
+
+    def _inherited_fields(self, booking: TermBooking) -> set[str]:
+        """Return the edited fields that a replacement can have without ever being corrected."""
+        fit = booking.outcome.fit
+        imported = booking.origin
+        fields = set()
+        if {fit.seats, *self._later_enrollments(booking)} != {imported.seats}:
+            fields.add(SEATS)
+        # A substitute whose meetings are over is no longer a correction.
+        if not (imported.has_accounts(fit.accounts) or imported.has_accounts(self.instructors.remaining(fit))):
+            fields.add(ACCOUNTS)
+        if booking.is_moved_by_hand and imported.has_kept_rooms and imported.room not in self._current_rooms(booking):
+            fields.add(ROOM)
+        return fields
+
+    def protected_fields(self, row: ListRow, booking: TermBooking, pending: Sequence[str]) -> set[str]:
+        """Return the fields that a row may not change, because of edits by hand."""
+        corrected = self.corrected_fields(booking)
+        if self.meeting_edits(booking, row):  # single cancelled or moved meetings merge with any new times
+            corrected -= {HOURS, DATES}
+        if SEATS in corrected and self.merge_enrollments(row, booking) != EnrollmentMerge.CONFLICT:
+            corrected.remove(SEATS)
+        # A short course or a list of dates gets its dates and hours together.
+        if HOURS in corrected and (is_short_event(row.origin.times) or row.origin.times.dates):
+            corrected.add(DATES)
+        if self.instructors.substitutes(booking.outcome.fit, booking.origin):  # they survive a handover
+            corrected.discard(ACCOUNTS)
+        if corrected.intersection(pending, (ACCOUNTS, INSTRUCTOR)):  # a name and its account change together
+            corrected.update((ACCOUNTS, INSTRUCTOR))
+        return corrected
 
     def merge_enrollments(self, row: ListRow, booking: TermBooking) -> EnrollmentMerge:
         enrollments = self._later_enrollments(booking) or [booking.outcome.fit.seats]

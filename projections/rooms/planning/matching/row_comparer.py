@@ -6,20 +6,21 @@ from collections import defaultdict
 from collections.abc import Collection, Hashable, Sequence
 from dataclasses import replace
 from itertools import chain
-from typing import Final
 
 from projections.rooms.commands import Amendment
 from projections.rooms.domain.date_scope import date_scope, is_term_over
 from projections.rooms.domain.origin import MEANS_WEEKS, Origin, stated_times
 from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.requested_dates import has_past_meeting, is_single_date
+from projections.rooms.domain.requirements import NamedTexts
 from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.planning.import_options import ImportOptions, ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.matching.answers import Answers, FieldMerge
 from projections.rooms.planning.matching.changed_meanings import have_same_hours
-from projections.rooms.planning.matching.comparison_results import Conflict, RowComparison
+from projections.rooms.planning.matching.comparison_results import Conflict, InheritedEdits, RowComparison
 from projections.rooms.planning.matching.cross_listed_rows import merge_cross_listed_rows, without_members
+from projections.rooms.planning.matching.inherited_edits import EditInheritance
 from projections.rooms.planning.matching.inherited_values import with_kept_values, with_origin
 from projections.rooms.planning.matching.list_row import ListRow, is_same_activity, room_kind
 from projections.rooms.planning.matching.meeting_edits import listed_meetings, with_meetings
@@ -32,6 +33,7 @@ from projections.rooms.planning.matching.row_changes import (
     DETAILS,
     FACULTY,
     HOURS,
+    INSTRUCTOR,
     LIST,
     NEEDS,
     ROOM,
@@ -48,8 +50,6 @@ from projections.rooms.planning.row_dates import is_over, is_short_event
 from projections.rooms.planning.term_bookings import TermBooking
 from projections.rooms.state.outcomes import CONFIRMED, DENIED
 from projections.rooms.state.term import Term
-
-_INSTRUCTOR: Final = DETAILS + "instructor"
 
 
 class RowComparer:
@@ -71,7 +71,10 @@ class RowComparer:
         unpaired: Sequence[TermBooking],
         withdrawn: Collection[TermBooking],
         answers: Answers,
+        unfinished: Collection[TermBooking],
     ) -> None:
+        self._unfinished = unfinished
+        self.inheritance = EditInheritance(term, options.since, merger, context.history)
         self._answers = answers
         self._term = term
         self._options = options
@@ -123,6 +126,10 @@ class RowComparer:
         if row.booking is None or comparison.conflict or not self._options.changes_bookings:
             return comparison
         left_over = self._left_over(row)
+        is_edited = row.booking.outcome.seq in self._context.history.edited
+        if row.booking in self._unfinished and is_edited and not self.list_overrides_booking(row):
+            self.claimed.update(left_over)
+            return self.report_conflict(row, Conflict.UNFINISHED, [row.booking, *left_over], comparison.changes)
         if not left_over or not (row.booking.is_active or row.booking.is_interrupted):
             return comparison
         self.claimed.update(left_over)
@@ -219,8 +226,8 @@ class RowComparer:
             others = self._overlapping_bookings(
                 row, self._other_list_bookings.get((row.request.faculty_id, row.names[0]), ())
             )
-            request = self._new_request(row)
-            return RowComparison(request, hand_bookings=self._manual_bookings_of(row), other_lists=others)
+            comparison = self._with_edits_of_released_bookings(row, self._new_request(row))
+            return comparison._replace(hand_bookings=self._manual_bookings_of(row), other_lists=others)
         booking = overlapping[0]
         fields = self._merger.changed_fields(row, booking)
         changes = list(self._merger.describe(row, booking, fields))
@@ -228,6 +235,17 @@ class RowComparer:
             return self.report_conflict(row, Conflict.HAND_BOOKING, overlapping, changes)
         self.claimed.add(booking)
         return self._change_booking(row, booking, fields, fields, changes)
+
+    def _with_edits_of_released_bookings(self, row: ListRow, request: ImportedRequest) -> RowComparison:
+        """Let a row that returns to its list take over the edits of the bookings that were released as missing."""
+        earlier = self._withdrawn_by_row.get(row.index, ())
+        edited = [booking for booking in earlier if self.inheritance.was_released_with_edits(booking)]
+        may_correct = self._context.is_operator and self._context.follows_steps and not self._is_term_over
+        if not (edited and may_correct and all(map(self.may_amend, edited))):
+            return RowComparison(request)
+        list_wins = self.list_overrides_booking(row)
+        request, edits = self.inheritance.for_returning_row(row, request, edited, list_wins=list_wins)
+        return RowComparison(request, inherited=edits)
 
     def _adopt_booking(self, row: ListRow, booking: TermBooking, changes: Sequence[FieldChange]) -> RowComparison:
         """Record in a booking that already has a row's values that it now belongs to this list."""
@@ -257,12 +275,12 @@ class RowComparer:
         if not self._options.changes_bookings:
             return self._compare_without_replacing(row, booking, fields)
         pending = merger.pending_fields(row, booking, fields)
-        corrected = self._protected_fields(row, booking, pending).difference(winning)
+        corrected = merger.protected_fields(row, booking, pending).difference(winning)
         conflicts = [] if self.list_overrides_booking(row) else [field for field in pending if field in corrected]
         conflict = Conflict.CORRECTED
-        if _INSTRUCTOR in pending and ACCOUNTS not in corrected and _keeps_old_accounts(row, booking):
+        if INSTRUCTOR in pending and ACCOUNTS not in corrected and _keeps_old_accounts(row, booking):
             conflict = conflict if conflicts else Conflict.ACCOUNTS_UNKNOWN
-            conflicts.append(_INSTRUCTOR)
+            conflicts.append(INSTRUCTOR)
         changes = list(merger.describe(row, booking, pending, conflicts))
         self.merges[row.index] = FieldMerge(row, booking, pending, conflicts, winning)
         leaves_unlisted_faculty = FACULTY in fields and booking.request.faculty_id not in self._pairing.faculty_ids
@@ -283,23 +301,6 @@ class RowComparer:
         else:
             comparison = self._change_booking(row, booking, imported, applied, changes)
         return comparison._replace(conflict=conflict) if conflicts else comparison
-
-    def _protected_fields(self, row: ListRow, booking: TermBooking, pending: Sequence[str]) -> set[str]:
-        """Return the fields that a row may not change, because of edits by hand."""
-        merger = self._merger
-        corrected = merger.corrected_fields(booking)
-        if merger.meeting_edits(booking, row):  # single cancelled or moved meetings merge with any new times
-            corrected -= {HOURS, DATES}
-        if SEATS in corrected and merger.merge_enrollments(row, booking) != EnrollmentMerge.CONFLICT:
-            corrected.remove(SEATS)
-        # A short course or a list of dates gets its dates and hours together.
-        if HOURS in corrected and (is_short_event(row.origin.times) or row.origin.times.dates):
-            corrected.add(DATES)
-        if merger.instructors.substitutes(booking.outcome.fit, booking.origin):  # they survive a handover
-            corrected.discard(ACCOUNTS)
-        if corrected.intersection(pending, (ACCOUNTS, _INSTRUCTOR)):  # a name and its account change together
-            corrected.update((ACCOUNTS, _INSTRUCTOR))
-        return corrected
 
     def _may_take_exam_from_class_list(self, row: ListRow, booking: TermBooking) -> bool:
         """Return whether an exam has moved to a list of its own. Its old list would otherwise report it as missing."""
@@ -354,7 +355,9 @@ class RowComparer:
             request = request._replace(classrooms=booking.request.classrooms, labs=booking.request.labs)
         requirements = merger.merged_requirements(row, booking, applied)
         request = with_origin(request, requirements, origin._replace(replaces=(booking.outcome.seq,)))
-        return RowComparison(request, former=[booking], changes=changes)
+        is_overridden = ROOM in applied and self.inheritance.has_left_named_room(booking)
+        chosen_rooms = frozenset() if is_overridden else self.inheritance.chosen_rooms(booking)
+        return RowComparison(request, former=[booking], changes=changes, inherited=InheritedEdits(row, chosen_rooms))
 
     def _change_some_enrollments(
         self,
@@ -365,16 +368,22 @@ class RowComparer:
         changes: Sequence[FieldChange],
     ) -> RowComparison:
         """Leave the enrollments to a later step, because an amendment gives all its dates the same."""
-        self.listed_enrollments[row.index] = ListedEnrollment(booking.origin.seats, row.origin.seats)
+        enrollment = ListedEnrollment(booking.origin.seats, row.origin.seats)
         other_fields = [field for field in applied if field != SEATS]
         comparison = self._change_booking(row, booking, imported, other_fields, changes)
-        if (amendment := comparison.amendment) is None:
-            return comparison
         # The origin follows in that step too. Otherwise an interruption would make the old number look like an edit.
-        origin = Origin.from_stored(amendment.origin or ())
-        assert origin is not None
-        origin = origin._replace(seats=booking.origin.seats)
-        return comparison._replace(amendment=amendment._replace(origin=origin.to_stored()))
+        if (amendment := comparison.amendment) is not None:
+            self.listed_enrollments[row.index] = enrollment
+            return comparison._replace(
+                amendment=amendment._replace(origin=_with_seats(amendment.origin, enrollment.base))
+            )
+        assert comparison.inherited is not None
+        requirements = comparison.request.requirements
+        requirements = requirements._replace(origin=_with_seats(requirements.origin, enrollment.base))
+        return comparison._replace(
+            request=comparison.request._replace(fit=requirements),
+            inherited=comparison.inherited._replace(enrollment=enrollment),
+        )
 
     def _change_booking_and_room(
         self,
@@ -484,7 +493,10 @@ class RowComparer:
         if by_hand:  # a section that joins the class would be booked twice
             return self.report_conflict(row, Conflict.HAND_BOOKING, [*active, *by_hand], changes)
         first_day = date_scope(self._term.calendar, self._options.since).first
-        return RowComparison(self._new_request(row, row.former), former=active, changes=changes, first_day=first_day)
+        request, edits = self.inheritance.for_regrouped_row(
+            row, self._new_request(row, row.former), active, list_wins=self.list_overrides_booking(row)
+        )
+        return RowComparison(request, former=active, changes=changes, first_day=first_day, inherited=edits)
 
     def _compare_cross_listed(self, row: ListRow, booking: TermBooking) -> RowComparison:
         """Compare the rows of some sections of a cross-listed class, as one row, with the class's booking."""
@@ -569,6 +581,12 @@ class RowComparer:
         if {booking.request.faculty_id for booking in comparison.former} <= {*allowed, row.request.faculty_id}:
             return comparison
         return self.report_conflict(row, Conflict.FORBIDDEN, comparison.former, comparison.changes)
+
+
+def _with_seats(stored_origin: NamedTexts | None, seats: int) -> NamedTexts:
+    origin = Origin.from_stored(stored_origin or ())
+    assert origin is not None
+    return origin._replace(seats=seats).to_stored()
 
 
 def _booking_from_older_release(row: ListRow) -> TermBooking | None:

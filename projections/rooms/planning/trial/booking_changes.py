@@ -17,7 +17,7 @@ from projections.rooms.commands import (
 from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.origin import Origin
-from projections.rooms.domain.periods import ALWAYS, NEVER
+from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.planning.matching.list_comparison import Conflict, ListComparison
 from projections.rooms.planning.matching.row_changes import FACULTY, ROOM, ROOMS, TIMES, FieldChange
@@ -28,6 +28,7 @@ from projections.rooms.planning.trial.dry_run import NO_CORRECTION, DryRun
 from projections.rooms.planning.trial.kept_rooms import (
     NamedRoomMove,
     change_rooms,
+    return_to_chosen_rooms,
     return_to_former_rooms,
 )
 from projections.rooms.planning.trial.nearly_free_changes import amend_around_dates, move_where_free
@@ -39,6 +40,7 @@ from projections.rooms.planning.trial.replacements import (
 )
 from projections.rooms.planning.trial.row_effects import rows_with_effects
 from projections.rooms.planning.trial.seating import ClassSeating, meetings_to_seat
+from projections.rooms.planning.trial.taken_dates import usual_room_of, with_planned_room
 
 
 class AppliedChanges(NamedTuple):
@@ -70,8 +72,13 @@ class BookingChanges:
         self._comparisons = [*comparison.rows, *comparison.remainders]
         self._handovers = comparison.handovers
         self._meeting_edits = comparison.meeting_edits
-        self._listed_enrollments = comparison.listed_enrollments
-        self._trial = ReplacementTrial(dry_run, term, self._first_day, comparison.handovers)
+        self._inherited = {index: row.inherited for index, row in enumerate(self._comparisons) if row.inherited}
+        self._listed_enrollments = dict(comparison.listed_enrollments)
+        self._listed_enrollments |= {
+            index: each.enrollment for index, each in self._inherited.items() if each.enrollment
+        }
+        self._released = {index: each.released for index, each in self._inherited.items() if each.released}
+        self._trial = ReplacementTrial(dry_run, term, self._first_day, comparison.handovers, self._released)
         self._steps: list[CorrectPlacements | ReplacementStep] = []
         self._before = {
             each.transaction_id: dry_run.booking(each.faculty_id, each.transaction_id)
@@ -123,6 +130,7 @@ class BookingChanges:
         while follows_steps and self._seat_classes():
             self._change_bookings(follows_steps)
         self._record_cancelled_dates()
+        self._finish_returning_rows()
         self._mark_unfinished_rows()
         self._refuse_failed_handovers()
         for index, key in self._settled_denials.items():
@@ -191,27 +199,30 @@ class BookingChanges:
 
     def _finish_amendment(self, index: int) -> None:
         del self._amendments[index]
+        self._apply_listed_enrollment(index)
+        if self._rows[index].is_amended:  # otherwise only its origin was updated
+            self._seat_later(index)
+
+    def _apply_listed_enrollment(self, index: int) -> None:
         if (enrollment := self._listed_enrollments.get(index)) is not None:
             key = self._rows[index].wish.key
             correction = correction_for_listed_enrollment(self._dry_run.booking(*key), enrollment, self._first_day)
             if self._dry_run.apply(self._term.name, correction) is None:
                 self._steps.append(correction)
-        if self._rows[index].is_amended:  # otherwise only its origin was updated
-            self._seat_later(index)
 
     def _move_around_dates(self) -> bool:
         """Give changed rows their named rooms where those are free. An unchanged row waits until all its dates are."""
         step_count = len(self._steps)
         for index, move in list(self._moves.items()):
             row = self._rows[index]
-            is_changed = row.is_amended or row.replaced_allocations or row.wish.key in self._resumed
+            is_changed = row.is_amended or row.replaced_allocations or row.is_returning or row.wish.key in self._resumed
             if is_changed and index not in self._amendments and self._move_where_free(index, move):
                 self._finish_move(index)
         return len(self._steps) > step_count
 
     def _move_where_free(self, index: int, move: NamedRoomMove) -> bool:
         booking = self._comparisons[index].booking
-        if booking is None or not booking.is_moved_by_hand:
+        if booking is not None and not booking.is_moved_by_hand:
             move = move._replace(only_from="")  # its substitutes were not chosen by hand
         correction = move_where_free(self._dry_run, self._term, move)
         if correction is not None:
@@ -252,9 +263,7 @@ class BookingChanges:
                 assert booking is not None
                 requirements = booking.outcome.fit._replace(**amendment.values)
                 batch.append(RowAmendment(amendment, booking.request.program, requirements))
-            result = amend_in_batches(
-                batch, lambda each: self._dry_run.correct(self._term.name, amendments=tuple(each))
-            )
+            result = amend_in_batches(batch, self._try_amendments)
             self._steps += [NO_CORRECTION._replace(amendments=tuple(each)) for each in result.batches]
             for index in indexes:
                 if refusal := result.refused.get(self._amendments[index]):
@@ -270,7 +279,9 @@ class BookingChanges:
         exchanges, self._exchanges = self._exchanges, []
         for exchange in exchanges:
             # A part that replaces only denied requests has no room to lose. It is planned with the new rows.
-            indexes = [index for index in exchange.indexes if rows[index].replaced_allocations]
+            indexes = [
+                index for index in exchange.indexes if rows[index].replaced_allocations or index in self._released
+            ]
             parts = {index: rows[index] for index in indexes}
             # An interruption after the release would lose the edits by hand.
             step, tried_parts = self._trial.run(
@@ -289,15 +300,53 @@ class BookingChanges:
                 result = self._dry_run.reserve(row.wish, None, self._term.name)
                 self._steps.append(ReplacementStep([row._replace(result=result)], ()))
             for index in sorted(indexes, key=lambda index: -rows[index].wish.requirements.seats):
-                if rows[index].original is None and self._follows_named_room(index):
-                    self._await_named_room(index)
-                if not rows[index].is_amended:
-                    rows[index] = rows[index]._replace(seq=0)  # its result must be fetched after a move
-                    self._displaced.append(index)
-                    self._unseated[rows[index].wish.key] = ALWAYS
-                    if moves_at_once:  # before a later replacement takes the room
-                        self._return_to_former_rooms(index)
+                self._place_new_booking(index, moves_at_once=moves_at_once)
         return len(self._exchanges) < len(exchanges)
+
+    def _place_new_booking(self, index: int, *, moves_at_once: bool) -> None:
+        """Give a replacement its chosen or former rooms, and let its other meetings wait for the named room."""
+        row = self._rows[index]
+        staying = NEVER
+        if not row.is_amended:
+            # Its result must be fetched after a move.
+            self._rows[index] = row._replace(seq=0, is_returning=index in self._released)
+            self._apply_listed_enrollment(index)
+            self._displaced.append(index)
+            self._unseated[row.wish.key] = ALWAYS
+            if moves_at_once:  # before a later replacement takes the room
+                staying = self._return_to_former_rooms(index)
+        if row.original is not None or not self._follows_named_room(index):
+            return
+        if not staying:
+            self._await_named_room(index)
+            return
+        room = usual_room_of(self._dry_run.booking(*row.wish.key), ALWAYS - staying)
+        if room and room not in self._inherited[index].chosen_rooms:
+            self._await_named_room(index, only_from=room)
+
+    def _finish_returning_rows(self) -> None:
+        """Remove the mark of the rows that have their edits now. The others found no room, and are planned as new."""
+        amendments = {}
+        for index in self._released:
+            row = self._rows[index]
+            requirements = (
+                self._dry_run.booking(*row.wish.key).requirements if row.is_returning else row.wish.requirements
+            )
+            origin = Origin.from_stored(requirements.origin)
+            assert origin is not None
+            finished = origin._replace(is_unfinished=False).to_stored()
+            if row.is_returning:
+                amendments[index] = RowAmendment(Amendment(*row.wish.key, origin=finished), "", requirements)
+            else:
+                request = row.wish._replace(fit=requirements._replace(origin=finished))
+                self._rows[index] = with_planned_room(row._replace(wish=request), None, self._term)
+        self._exchanges = [each for each in self._exchanges if each.indexes[0] not in self._released]
+        for indexes in self._by_sender(amendments):
+            result = amend_in_batches([amendments[index] for index in indexes], self._try_amendments)
+            self._steps += [NO_CORRECTION._replace(amendments=tuple(each)) for each in result.batches]
+
+    def _try_amendments(self, amendments: Sequence[Amendment]) -> Result | None:
+        return self._dry_run.correct(self._term.name, amendments=tuple(amendments))
 
     def _follows_named_room(self, index: int) -> bool:
         """Return False if a replaced booking had another room than its row names, for a reason that still holds."""
@@ -308,16 +357,24 @@ class BookingChanges:
         only_changes_faculty = FACULTY in fields and fields.isdisjoint((ROOM, ROOMS, TIMES))
         return request.keeps_room and not (is_placed and only_changes_faculty)
 
-    def _await_named_room(self, index: int) -> None:
+    def _await_named_room(self, index: int, only_from: str = "") -> None:
         row = self._rows[index]
-        self._moves[index] = NamedRoomMove(row.request, row.wish.room, Amendment(*row.wish.key))
+        self._moves[index] = NamedRoomMove(row.request, row.wish.room, Amendment(*row.wish.key), only_from)
 
-    def _return_to_former_rooms(self, index: int) -> None:
+    def _return_to_former_rooms(self, index: int) -> Times:
+        """Return the times at which the booking has the rooms that were chosen by hand."""
         row = self._rows[index]
-        rooms = {room.id for room in self._dry_run.booking(*row.wish.key).rooms_during(ALWAYS)}
-        if not (row.wish.room in rooms and self._follows_named_room(index)):
-            old_states = [self._before[each.transaction_id] for each in row.replaced_allocations]
-            self._steps += return_to_former_rooms(self._dry_run, self._term, row, old_states)
+        old_states = [self._before[each.transaction_id] for each in row.replaced_allocations]
+        old_states += self._released.get(index, ())
+        chosen = self._inherited[index].chosen_rooms if index in self._inherited else frozenset()
+        corrections, staying = return_to_chosen_rooms(self._dry_run, self._term, row, old_states, chosen)
+        self._steps += corrections
+        rooms = {room.id for room in self._dry_run.booking(*row.wish.key).rooms_during(ALWAYS - staying)}
+        if rooms and not (row.wish.room in rooms and self._follows_named_room(index)):
+            # The other meetings follow a predecessor that was not moved, if there is one.
+            old_states.sort(key=lambda old: any(room.id in chosen for room in old.rooms_during(ALWAYS)))
+            self._steps += return_to_former_rooms(self._dry_run, self._term, row, old_states, staying)
+        return staying
 
     def _change_rooms(self) -> None:
         # A row's new room may be free only at its new times.

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple
 
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, Result
@@ -11,7 +11,7 @@ from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.enrollments import meetings_by_enrollment
-from projections.rooms.domain.periods import ALWAYS, NEVER, Times
+from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
 from projections.rooms.domain.placements import whole_meetings
 from projections.rooms.domain.predecessors import find_predecessors, successors_of
 from projections.rooms.domain.transaction_ids import request_id_of
@@ -90,36 +90,79 @@ def change_rooms(dry_run: DryRun, term: Term, moves: Mapping[int, NamedRoomMove]
 
 
 def return_to_former_rooms(
-    dry_run: DryRun, term: Term, row: PreviewRow, old_states: Sequence[BookingState]
+    dry_run: DryRun, term: Term, row: PreviewRow, old_states: Sequence[BookingState], staying: Times = NEVER
 ) -> list[CorrectPlacements]:
-    """Move a new booking to the room of one that it replaced, if that is free. Return the corrections."""
-    request = row.wish
+    """Move a new booking to the room of one that it replaced, if that is free. Return the corrections.
+
+    The meetings in `staying` keep their rooms.
+    """
     new = dry_run.booking(*row.wish.key)
-    is_timed_single_room = sum(request.room_counts) == 1 and bool(new.requirements.hours)
-    has_new_room_counts = any(change.field == ROOMS for change in row.changes)
-    if has_new_room_counts or not is_timed_single_room:
-        return []
-    if request.is_spread and len(new.placements) > 1:
+    if not _may_have_former_rooms(row, new):
         return []
     for old in old_states:
         targets = _former_rooms(old, new)
         # Meetings that had different rooms keep them. Otherwise new meetings follow the others.
         targets = dict.fromkeys(targets, ALWAYS) if len(targets) == 1 else targets
-        if targets.keys() == new.rooms_during(new.meetings).keys():
+        if targets.keys() == new.rooms_during(new.meetings).keys() and not staying:
             break
-        corrections = []
-        for target, times in targets.items():
-            for room, common_times in new.rooms_during(times).items():
-                moving = common_times & _times_that_may_return(request, new, term, room, target)
-                if room != target and moving:
-                    is_whole = len(targets) == 1 and moving == common_times
-                    at = None if is_whole else whole_meetings(new.requirements.times, moving).periods()
-                    corrections.append(
-                        NO_CORRECTION._replace(changes=(Change(*request.key, room.id, target.id),), at=at)
-                    )
-        if applied := [correction for correction in corrections if dry_run.apply(term.name, correction) is None]:
+        targets = {room: times - staying for room, times in targets.items()}
+        if applied := _move_meetings(dry_run, term, row.wish, targets):
             return applied
     return []
+
+
+def return_to_chosen_rooms(
+    dry_run: DryRun, term: Term, row: PreviewRow, old_states: Sequence[BookingState], chosen: Collection[str]
+) -> tuple[list[CorrectPlacements], Times]:
+    """Give a new booking's meetings the `chosen` rooms that their predecessors had, if those are free.
+
+    Return the corrections, and the times that are in such rooms afterwards.
+    """
+    new = dry_run.booking(*row.wish.key)
+    if not (chosen and _may_have_former_rooms(row, new)):
+        return [], NEVER
+    coming = date_scope(term.calendar, dry_run.since).times
+    targets: dict[Room, Times] = {}
+    former_rooms: set[Room] = set()
+    for old in old_states:
+        _, predecessors = find_predecessors(old.requirements, new.requirements, new.calendar)
+        for room, times in old.rooms_during(old.meetings & coming).items():
+            former_rooms.add(room)
+            if room.id in chosen:
+                targets[room] = targets.get(room, NEVER) | (times & new.meetings) | successors_of(predecessors, times)
+    corrections = []
+    if len(former_rooms) == 1:  # the whole class was moved, so its new meetings follow if they can
+        whole = dict.fromkeys(targets, ALWAYS)
+        corrections = _move_meetings(dry_run, term, row.wish, whole)
+        if dry_run.booking(*row.wish.key).rooms_during(new.meetings & coming).keys() == whole.keys():
+            return corrections, ALWAYS
+    corrections += _move_meetings(dry_run, term, row.wish, targets)
+    moved = dry_run.booking(*row.wish.key)
+    return corrections, union(moved.rooms_during(times).get(room, NEVER) for room, times in targets.items())
+
+
+def _may_have_former_rooms(row: PreviewRow, new: BookingState) -> bool:
+    request = row.wish
+    is_timed_single_room = sum(request.room_counts) == 1 and bool(new.requirements.hours)
+    has_new_room_counts = any(change.field == ROOMS for change in row.changes)
+    is_spread = request.is_spread and len(new.placements) > 1
+    return is_timed_single_room and not (has_new_room_counts or is_spread)
+
+
+def _move_meetings(
+    dry_run: DryRun, term: Term, request: ImportedRequest, targets: Mapping[Room, Times]
+) -> list[CorrectPlacements]:
+    """Move a booking's meetings to these rooms, where they suit. Return the corrections that are accepted."""
+    new = dry_run.booking(*request.key)
+    corrections = []
+    for target, times in targets.items():
+        for room, common_times in new.rooms_during(times).items():
+            moving = common_times & _times_that_may_return(request, new, term, room, target)
+            if room != target and moving:
+                is_whole = len(targets) == 1 and moving == new.rooms_during(ALWAYS)[room]
+                at = None if is_whole else whole_meetings(new.requirements.times, moving).periods()
+                corrections.append(NO_CORRECTION._replace(changes=(Change(*request.key, room.id, target.id),), at=at))
+    return [correction for correction in corrections if dry_run.apply(term.name, correction) is None]
 
 
 def _former_rooms(old: BookingState, new: BookingState) -> dict[Room, Times]:

@@ -72,12 +72,14 @@ class _QuestionFinder:
             has_problem = row.conflict is not None or row.is_refused
             if not has_problem or row.conflict in _UNASKED or index not in comparison.list_rows:
                 continue
+            edits = comparison.rows[self._lead_of(index)].inherited
+            if row.is_replaced_in_part and edits is not None:
+                self._ask(index, row.wish.key, _question_about_fields(edits.row, edits.conflicting_fields, row))
+                continue
             merge = comparison.merges.get(self._lead_of(index))
             fields = _unapplied_fields(merge, row) if merge else []
             if merge is None or not fields:
                 bookings_by_row[index] = [(each.faculty_id, each.transaction_id) for each in row.former]
-            elif row.is_replaced_in_part:
-                self._ask(index, row.wish.key, _question_about_fields(merge.row, fields, row))
             elif self._may_hold_question(merge.booking.request.key):
                 self._ask(index, merge.booking.request.key, _question_about_fields(merge.row, fields, row))
         taken = {each.key for each in self._asked.values()}
@@ -114,6 +116,8 @@ class _QuestionFinder:
 
 def _unapplied_fields(merge: FieldMerge, row: PreviewRow) -> list[str]:
     """Return the fields that keep a row from being applied, or none if the row can only be refused as a whole."""
+    if row.conflict == Conflict.UNFINISHED:
+        return []
     if row.conflict == Conflict.ROOM_UNAVAILABLE:
         return [ROOM]
     if row.conflict in (Conflict.CORRECTED, Conflict.ACCOUNTS_UNKNOWN) and merge.conflicts:

@@ -39,6 +39,7 @@ class ReplacementTrial:
     """Try replacements on a dry run. A failed one is reversed, because a copy of the state would take too long.
 
     `refusals` has the latest refusal of each row, by index. `handovers` are as in `MovedMeetingMatcher`.
+    `released` has the predecessors of the rows that return to their list.
     """
 
     def __init__(
@@ -47,7 +48,9 @@ class ReplacementTrial:
         term: str,
         first_day: date | None,
         handovers: Mapping[int, Mapping[Occurrence, int]],
+        released: Mapping[int, Sequence[BookingState]],
     ) -> None:
+        self._released = released
         self._dry_run = dry_run
         self._term = term
         self._rows: dict[int, PreviewRow] = {}  # those of the current attempt
@@ -143,6 +146,7 @@ class ReplacementTrial:
         dry_run, row, corrections = self._dry_run, self._rows[index], []
         keeps_name = not any(change.field == SECTIONS for change in row.changes)
         old_states = [dry_run.booking(each.faculty_id, each.transaction_id) for each in row.replaced_allocations]
+        old_states += self._released.get(index, ())
         siblings = [self._rows[other].wish for other in indexes if {*self._rows[other].wish.names} & {*row.wish.names}]
         section_times = union(Times.of(request.requirements.hours) for request in siblings)
         handed_over = {meeting for other in indexes for meeting in self._handed_over[other]}

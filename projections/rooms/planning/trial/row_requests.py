@@ -70,6 +70,7 @@ class RequestTrial:
         """Return the preview with its plan and its order of sending, and the rows with their results."""
         rows, options = self._rows, preview.options
         changed = {index for index, row in rows.items() if row.former and options.changes_bookings}
+        changed.update(index for index, row in rows.items() if row.is_returning)
         sent = {index for index, row in rows.items() if not row.is_refused}
         new = {index for index in sent - changed if not rows[index].is_known}
         kept = self._keep_named_rooms(sorted(new), options.over_capacity)

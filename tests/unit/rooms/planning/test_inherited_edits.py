@@ -1,0 +1,205 @@
+"""A new booking takes over the edits of the bookings that it replaces, or that were released while its row was gone."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.unit.rooms.planning.office import HEADER, KEEP, dated, day, ranged
+
+ACCOUNTS = HEADER.replace("\n", ",accounts\n")
+NIGHTLY = *KEEP, "--cross-listed"
+SUBSTITUTE = "substitute@example.edu"
+
+
+def row(course, hours, room, students=20, spell=ranged):
+    return spell(course, hours, students=students, room=room).replace("\n", ",lecturer@example.edu\n")
+
+
+LAW = row("Law", "Tu 8-10", "Small")
+
+
+def send(office, rows, *options):
+    return office.send(rows, *(options or NIGHTLY), header=ACCOUNTS)
+
+
+def timetable(office, course="Art"):
+    return [(*each.time, each.rooms, each.people, each.size) for each in office.meetings(course)]
+
+
+def rooms(office, course="Art", weekday=None):
+    meetings = [each for each in office.meetings(course) if weekday in (None, each.day.weekday())]
+    return {room for meeting in meetings for room in meeting.rooms}
+
+
+def sizes(office, course="Art"):
+    return {meeting.size for meeting in office.meetings(course)}
+
+
+EDITS = {
+    "cancel": lambda office: office.cancel("Art", day(4)),
+    "reschedule": lambda office: office.reschedule("Art", day(5), f"{day(5, 'Fr')} 14-16"),
+    "substitute": lambda office: office.change("Art", "--on", day(6), "--account", SUBSTITUTE),
+    "enrollment": lambda office: office.change("Art", "--seats", 28),
+    "enrollment_of_one_date": lambda office: office.change("Art", "--seats", 80, "--on", day(7)),
+    "room": lambda office: office.run("room", "move", "Small", "Large", "--when", "Mo We 8-10", "--reason", "ramp"),
+}
+OTHER_EDITS = {
+    "hours": lambda office: office.change("Art", "--when", "Mo We 10-12"),
+    "title": lambda office: office.change("Art", "--detail", "title=Drawing"),
+    "room_of_one_date": lambda office: office.run(
+        "room", "move", "Small", "Large", "--on", day(8), "--reason", "visit"
+    ),
+    "closure": lambda office: office.run("room", "close", "Small", "--on", day(8), "--move", "--reason", "repairs"),
+}
+
+
+def edit_everything(office):
+    for edit in EDITS.values():
+        edit(office)
+
+
+@pytest.mark.parametrize("edit", [*EDITS, *OTHER_EDITS])
+@pytest.mark.parametrize("spell", [ranged, dated])
+@pytest.mark.parametrize("options", [NIGHTLY, ("--release-missing",)])
+def test_returning_row_has_its_edit_again(office, edit, spell, options):
+    art = row("Art", "Mo We 8-10", "Small", spell=spell)
+    send(office, art + LAW, *options)
+    office.advance(2, "Tu")
+    (EDITS | OTHER_EDITS)[edit](office)
+    before = timetable(office)
+    send(office, LAW, *options)
+    assert timetable(office) == before[:3]
+    office.advance(2, "We")
+    assert send(office, art + LAW, *options) == ["new", "unchanged"]
+    assert (timetable(office), office.status) == (before, 0)
+
+
+def test_edits_survive_a_second_absence_and_the_undo_of_a_return(office):
+    art = row("Art", "Mo We 8-10", "Small")
+    send(office, art + LAW)
+    edit_everything(office)
+    before = timetable(office)
+    for rows in (LAW, art + LAW, LAW, art + LAW):
+        send(office, rows)
+    assert timetable(office) == before
+    office.run("undo-import", "--yes")
+    assert timetable(office) == []
+    send(office, art + LAW)
+    assert timetable(office) == before
+
+
+def test_returning_row_whose_room_was_taken_keeps_its_other_edits(office):
+    art = row("Art", "Mo We 8-10", "Small")
+    send(office, art + LAW)
+    EDITS["room"](office)
+    EDITS["cancel"](office)
+    send(office, LAW)
+    office.run("request", "Talks", 1, 0, "--faculty", 2, "--seats", 80, "--when", "Mo We 8-10")
+    send(office, art + LAW)
+    assert (rooms(office), office.times("Art", 4)) == ({"Small"}, ["We 8"])
+
+
+def test_returning_row_takes_a_nearly_free_room_with_its_edits(office):
+    art = row("Art", "Mo We 8-10", "Small")
+    send(office, art + LAW)
+    EDITS["cancel"](office)
+    send(office, LAW)
+    office.run("request", "Talks", 3, 0, "--faculty", 2, "--when", f"{day(8)} 8-10")
+    send(office, art + LAW)
+    assert (rooms(office), office.rooms("Art", day(8)), office.times("Art", 4)) == ({"Small"}, [], ["We 8"])
+
+
+def test_returning_row_without_any_room_is_denied(office):
+    art = row("Art", "Mo We 8-10", "Small")
+    send(office, art + LAW)
+    EDITS["cancel"](office)
+    send(office, LAW)
+    office.run("request", "Talks", 3, 0, "--faculty", 2, "--when", "Mo 8-10")
+    assert send(office, art + LAW) == ["unplaced", "unchanged"]
+
+
+@pytest.mark.parametrize(
+    ("edit", "changed", "field"),
+    [
+        ("enrollment", row("Art", "Mo We 8-10", "Small", 29), "seats"),
+        ("room", row("Art", "Mo We 8-10", "Medium"), "room"),
+        ("hours", row("Art", "Mo We 14-16", "Small"), "hours"),
+    ],
+)
+def test_conflict_of_a_returning_row_is_reported_that_night(office, edit, changed, field):
+    send(office, row("Art", "Mo We 8-10", "Small") + LAW)
+    (EDITS | OTHER_EDITS)[edit](office)
+    before = timetable(office)
+    send(office, LAW)
+    assert send(office, changed + LAW) == ["conflicting", "unchanged"]
+    assert (timetable(office), office.questions()) == (before, [("Art 1", "corrected", field)])
+
+
+REGROUPINGS = {
+    "divided": (row("Art", "Mo We 8-10", "Small"), row("Art", "Mo 8-10", "Small") + row("Art", "We 8-10", "Medium")),
+    "joined": (row("Art", "Mo 8-10", "Small") + row("Art", "We 8-10", "Medium"), row("Art", "Mo We 8-10", "Small")),
+    "cross_listed": (
+        row("Art", "Mo We 8-10", "Small"),
+        row("Art", "Mo We 8-10", "Small") + row("Bio", "Mo We 8-10", "Small", 5),
+    ),
+}
+
+
+@pytest.mark.parametrize("edit", EDITS)
+@pytest.mark.parametrize("regrouping", REGROUPINGS)
+def test_regrouped_section_keeps_the_edit_of_its_mondays(office, regrouping, edit):
+    old, new = REGROUPINGS[regrouping]
+    send(office, old)
+    EDITS[edit](office)
+    before = [each for each in timetable(office) if each[0].weekday() != 2]
+    changes = send(office, new)
+    if regrouping == "cross_listed" and not edit == "enrollment":  # the other meetings have both sections' students
+        before = [(*each[:-1], max(each[-1], 25)) for each in before]
+    assert [each for each in timetable(office) if each[0].weekday() != 2] == before
+    is_conflict = (regrouping, edit) == ("divided", "room")  # the list has moved the Wednesdays too
+    assert changes[-1] == ("conflicting" if is_conflict else "changed")
+    wednesday_rooms = {"divided": "Medium", "joined": "Small", "cross_listed": "Small"}
+    has_left = edit == "room" and regrouping != "joined"
+    assert rooms(office, weekday=2) == {"Large" if has_left else wednesday_rooms[regrouping]}
+
+
+def test_chosen_room_of_a_replacement_conflicts_with_a_later_list(office):
+    old, new = REGROUPINGS["cross_listed"]
+    send(office, old)
+    office.run("room", "move", "Small", "Medium", "--reason", "ramp")
+    office.run("request", "Talks", 1, 0, "--faculty", 2, "--when", "Mo 8-10")
+    send(office, new)
+    assert send(office, new.replace("Small", "Large")) == ["conflicting"]
+    assert rooms(office) == {"Medium"}
+
+
+def test_section_that_leaves_for_other_times_takes_neither_room_nor_enrollment(office):
+    art = row("Art", "Mo 8-10", "Small", 10)
+    send(office, art + row("Bio", "Mo 8-10", "Small", 10))
+    office.change("Art", "--seats", 40)
+    assert send(office, art + row("Bio", "Mo 14-16", "Small", 10)) == ["changed", "changed"]
+    assert (sizes(office), rooms(office)) == ({40}, {"Medium"})
+    assert (sizes(office, "Bio"), rooms(office, "Bio")) == ({10}, {"Small"})
+
+
+@pytest.mark.parametrize(("edit", "field"), [("title", "details.title"), ("room_of_one_date", "room")])
+def test_other_edits_stop_a_division_and_are_named(office, edit, field):
+    old, new = REGROUPINGS["divided"]
+    send(office, old)
+    OTHER_EDITS[edit](office)
+    before = timetable(office)
+    assert send(office, new) == ["conflicting"] * 2
+    assert timetable(office) == before
+    assert [change["field"] for change in office.results[0]["changes"] if change["conflict"]] == [field]
+
+
+@pytest.mark.parametrize("spell", [ranged, dated])
+@pytest.mark.parametrize("week", [1, 3])
+def test_moved_meeting_is_not_cancelled_when_its_week_returns(office, spell, week):
+    office.send(spell("Art", "We 8-10"))
+    office.reschedule("Art", day(10, "We"), f"{day(10)} 14-16")
+    office.advance(week)
+    office.send(spell("Art", "We 8-10", range(1, 10)))
+    assert office.times("Art", 10) == []
+    office.send(spell("Art", "We 8-10"))
+    assert office.times("Art", 10) == ["We 8"]
