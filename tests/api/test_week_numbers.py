@@ -38,6 +38,18 @@ def test_python_client_passes_the_choice(writer, tmp_path, address):
     assert [f"{meeting.start:%m-%d}" for meeting in art.meetings] == ["08-31", "09-07"]
 
 
+def test_teaching_weeks_skip_a_recess(writer):
+    writer.api.run("term", "dates", writer.term, "--pause", "2026-09-07..2026-09-11 Recess")
+    text = "Course,Section,Hours,Weeks\nArt,1,Mo 8-10,2-3\n"
+    result = send_file(writer, text, "&week_numbers=teaching").json
+    assert "September 14 to 21" in result["sections"][0]["dates"]
+    assert any("teaching weeks, which skip Recess" in note for note in result["notes"])
+
+    rows = [{"faculty": 1, "program": "Law", "hours": "Tu 8-10", "weeks": "2-3"}]
+    [law] = writer.send_list(rows, "?week_numbers=teaching")["sections"]
+    assert "September 15 to 22" in law["dates"]
+
+
 def test_file_with_unread_weekdays_is_refused(writer):
     seq = writer.last_seq()
     reply = send_file(writer, "Course,Students,Mtg Days,Mtg Beg\nArt,20,MWF,900\n")

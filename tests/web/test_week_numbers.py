@@ -22,7 +22,9 @@ def preview(site, browse, tmp_path):
     site.run("term", "open", term, "--rooms", tmp_path / "rooms.csv", "--yes")
     site.run("term", "dates", term, f"{year}-09-03", f"{year}-12-14")
 
-    def upload(text):
+    def upload(text, *, has_recess=False):
+        if has_recess:
+            site.run("term", "dates", term, "--pause", f"{year}-10-15..{year}-10-19 Descanso")
         page = browse("/pedir/lista")
         page.select("#periodo", term)
         page.select("#facultad", "Ciencias")
@@ -52,6 +54,21 @@ def test_user_chooses_what_doubtful_weeks_count(preview, check_look):
 
     copy = page.click(page.find("a[href*='/periodos/archivos/']"))
     assert copy.text.splitlines()[1] == "Art,A,Mo 8-10,38-40,A-1,"
+
+
+def test_preview_says_how_weeks_were_counted_and_offers_teaching_weeks(preview):
+    page, _ = preview("Course,Section,Hours,Weeks\nArt,A,Mo 8-10,7-12\n", has_recess=True)
+    assert "incluyendo Descanso" in page.text("#warnings")
+
+    page.select("#semanas", "semanas lectivas")
+    page.click("Leer las semanas otra vez")
+    assert "semanas lectivas, que omiten Descanso" in page.text("#week-counting")
+    assert page.count("#warnings") == 0
+    assert "22 de octubre" in page.text("#new") and "26 de noviembre" in page.text("#new")
+
+    page.click("Reservar aula para un grupo")
+    copy = page.click(page.find("a[href*='/periodos/archivos/']"))
+    assert copy.text.splitlines()[1] == "Art,A,Mo 8-10,7-12,A-1,"
 
 
 def test_preview_says_that_rows_take_the_whole_week(preview, check_look):

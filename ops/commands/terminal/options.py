@@ -125,8 +125,9 @@ def _parse_week_numbers(_context: click.Context, _option: click.Parameter, text:
 week_numbers_option = click.option(
     "--week-numbers",
     callback=_parse_week_numbers,
-    metavar="term|calendar|DATE",
-    help="What a file's plain numbers of weeks count: weeks of the term, calendar weeks, or weeks from that of DATE.",
+    metavar="term|teaching|calendar|DATE",
+    help="What a file's plain numbers of weeks count: weeks of the term, only those that are not wholly a break, "
+    "calendar weeks, or weeks from that of DATE.",
 )
 
 

@@ -138,6 +138,8 @@ class SectionReader:
         column = self._weeks_parser.column
         if column.doubt is not None:
             notes.extend([column.doubt])
+        if counting := column.describe_counting():
+            notes.extend([counting])
         outside = defaultdict[str, list[tuple[Row, str]]](list)
         for section in sections:
             for row in filterfalse(column.is_doubtful, section.rows):

@@ -36,6 +36,10 @@ TERMINAL_TEMPLATES: Final[Mapping[str, str]] = {
         "the section's rows have different weeks or dates, so it is booked for all their weeks; use --apart"
     ),
     "weeks_need_first_day": "the weeks {a} need the dates of the term, or its first day (--from)",
+    "recess_counted_by_default": (
+        "the weeks in column {a} are counted from the start of the term, including {b}: if the list skips that break, "
+        "pass --week-numbers teaching, and otherwise --week-numbers term"
+    ),
     "unused_calendar_weeks": (
         "column {a} has calendar weeks, but is not used, because the earlier list did not use it: "
         'pass --column "{a}=weeks"'
@@ -77,7 +81,7 @@ WARNINGS: Final = frozenset((
     "nameless_meeting", "bad_account", "many_accounts", "accounts_need_upgrade", "week_counts", "unused_labs",
     "outside_domain", "unused_column", "kept_skip", "su_is_sunday", "compact_start", "doubtful_weeks",
     "unused_calendar_weeks", "one_day_range", "unread_days", "unread_dates", "split_calendar_weeks",
-    "other_term_dates",
+    "other_term_dates", "recess_counted_by_default",
 ))  # fmt: skip
 """The notes that are shown above a preview, because they often mean that the file was not read as intended."""
 
@@ -91,6 +95,9 @@ UNUSABLE_ANSWERS: Final = frozenset(
     ("missing_skip_column", "missing_key_column", "other_columns", "lost_times", "merged_sections")
 )
 """The notes that stop an unattended import."""
+
+WEEK_COUNTINGS: Final = frozenset(("recess_counted", "recess_skipped"))
+"""The notes that say how numbered weeks were counted, if the user or the list chose that."""
 
 UNREAD_TIMES: Final = frozenset(("unread_days", "unread_dates"))
 """The notes that stop an unattended import from booking new rows for the whole week."""

@@ -18,7 +18,8 @@ from ops.lists.request_rows import SECTIONS, WEEKS
 from ops.lists.tables.cells import is_placeholder, words_in
 from ops.lists.tables.columns import FROM, IGNORED, UNTIL, column_cells, field_for_title, truncate_for_message
 from ops.lists.tables.table_detection import DetectedTable
-from ops.lists.times.week_numbering import CALENDAR_WEEKS, TERM_WEEKS
+from ops.lists.times.teaching_weeks import recess_names, recess_weeks, to_term_week
+from ops.lists.times.week_numbering import CALENDAR_WEEKS, TEACHING_WEEKS, TERM_WEEKS
 from ops.lists.times.week_parser import WeekNumbers, find_week_numbers, names_calendar_weeks, parse_week_numbers
 from ops.lists.times.weekdays import TimeParseError
 from projections.rooms.domain.limits import WEEKS_MAX
@@ -121,6 +122,25 @@ class WeekColumn:
                 late_cells[cell] = count
         return self._doubt_about(self._index, next(iter(late_cells))) if 2 * late_cells.total() > row_count else None
 
+    def describe_counting(self) -> Diagnostic | None:
+        """Return a note on whether the numbers skip the term's recess, if there is one and the column has numbers."""
+        if self._index is None or self._term is None or not self._recess_weeks or self.doubt is not None:
+            return None
+        cells = self._table.distinct_cells(self._index)
+        if not any(map(find_week_numbers, cells)):
+            return None
+        values = self._table.title(self._index), ", ".join(recess_names(self._term))
+        has_plain_numbers = any(map(self._plain_numbers, cells))
+        if has_plain_numbers and self._numbering is None:
+            return Diagnostic("recess_counted_by_default", values)
+        if has_plain_numbers and self._numbering == TEACHING_WEEKS:
+            return Diagnostic("recess_skipped", values)
+        return Diagnostic("recess_counted", values)
+
+    @cached_property
+    def _recess_weeks(self) -> list[int]:
+        return recess_weeks(self._term) if self._term else []
+
     def _doubt_about(self, index: int, cell: str) -> Diagnostic:
         return Diagnostic("doubtful_weeks", (self._table.title(index), truncate_for_message(cell)))
 
@@ -142,12 +162,16 @@ class WeekColumn:
             raise TimeParseError("needs_calendar_weeks", cell)
         if numbering == TERM_WEEKS:
             return ListedWeeks(parsed.numbers)
+        if numbering == TEACHING_WEEKS and self._term is None:  # a first day alone does not give the breaks
+            raise TimeParseError("teaching_weeks_need_dates", cell)
         calendar = self.calendar
         if calendar is None:
             raise TimeParseError("weeks_need_first_day", cell)
         numbers = {number for first, last in week_ranges(parsed.numbers) for number in range(first, last + 1)}
         if isinstance(numbering, date):
             weeks = [calendar.week_of(numbering) + number - 1 for number in numbers]
+        elif numbering == TEACHING_WEEKS:
+            weeks = [to_term_week(number, self._recess_weeks) for number in numbers]
         else:
             weeks = [week for week in self._year_around_term if calendar.date_of(week, 0).isocalendar().week in numbers]
         if not any(1 <= week <= calendar.week_count for week in weeks):

@@ -10,7 +10,8 @@ from ops.lists.files.tables import DecodedFile
 from ops.lists.list_options import ANY_FACULTY
 from ops.lists.request_rows import WEEKS
 from ops.lists.requests import ImportedRequest
-from ops.lists.times.week_numbering import CALENDAR_WEEKS, WeekNumbering
+from ops.lists.times.teaching_weeks import recess_weeks
+from ops.lists.times.week_numbering import CALENDAR_WEEKS, TEACHING_WEEKS, WeekNumbering
 from ops.services.imports.list_reader import ReadOptions
 from ops.services.imports.row_matching import TermRequests
 from projections.rooms.domain.term_calendar import TermCalendar
@@ -35,6 +36,8 @@ def find_booked_week_numbers(
     if not has_weeks or (counts[None] == len(rows) and not parsed_file.skipped_rows):
         return None
     choices: list[WeekNumbering] = [CALENDAR_WEEKS, *_likely_first_week(rows, requests, requests.calendar)]
+    if recess_weeks(requests.calendar):
+        choices.insert(0, TEACHING_WEEKS)
     for choice in choices:
         other_file = requests.reader.read(file, faculties, options._replace(week_numbers=choice))
         counts[choice] = count_booked(other_file.requests)

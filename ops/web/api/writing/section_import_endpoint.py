@@ -45,7 +45,8 @@ class ImportParameters(Input):
     cross_listed: Annotated[bool, Meta(description="Give a file's sections that are taught together one room.")] = False
     spread: Annotated[bool, Meta(description="Give new rows for one date as many classrooms as they need.")] = False
     week_numbers: Annotated[
-        str | None, Meta(description="What plain numbers of weeks count: `term`, `calendar`, or a date in week 1.")
+        str | None,
+        Meta(description="What plain numbers of weeks count: `term`, `teaching`, `calendar`, or a date in week 1."),
     ] = None
 
 

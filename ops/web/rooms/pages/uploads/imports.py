@@ -272,7 +272,9 @@ class _ImportPages:
             return render_template(request, "rooms/import_preview.html", job=job, is_busy=True)
         person = current_user(request)
         rooms = {cell.room.id for cell in self._map_builder.get_room_map(job.term).cells}
-        view = ImportView(job, self._config, self._follower, rooms, person, translations_for(request))
+        translate = translations_for(request)
+        view = ImportView(job, self._config, self._follower, rooms, person, translate)
+        week_numbers = job.review and build_week_numbers_question(job.parsed_file, job.review.same_file_form, translate)
         return render_template(
             request,
             "rooms/import_preview.html",
@@ -281,7 +283,7 @@ class _ImportPages:
             is_operator=operator_principal(person) is not None,
             no_keys=", ".join(_forbidden_faculties(job, self._config, person)),
             **view.values(),
-            week_numbers=job.review and build_week_numbers_question(job.parsed_file, job.review.same_file_form),
+            week_numbers=week_numbers,
             schedule_url=self._schedule_url(job.term),
             publishing_url=publishing_url(self._follower.history, job.term),
         )

@@ -5,9 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
+from ops.lists.files.diagnostics import WEEK_COUNTINGS
 from ops.lists.request_rows import WEEKS
 from ops.lists.requests import RequestImport
-from ops.lists.times.week_numbering import CALENDAR_WEEKS, TERM_WEEKS, WeekNumbering
+from ops.lists.times.week_numbering import NUMBERINGS_BY_NAME, WeekNumbering
+from ops.text.diagnostics import diagnostic_in_words
+from ops.text.translations import Translations
 from ops.web.views.date_fields import parse_date_or_none
 
 _FROM_DATE: Final = "date"
@@ -32,21 +35,28 @@ class WeekNumbersFields(NamedTuple):
     def numbering(self) -> WeekNumbering | None:
         if self.counts_from_date:
             return parse_date_or_none(self.semana_uno)
-        choices: dict[str, WeekNumbering] = {TERM_WEEKS: TERM_WEEKS, CALENDAR_WEEKS: CALENDAR_WEEKS}
-        return choices.get(self.semanas)
+        return NUMBERINGS_BY_NAME.get(self.semanas)
 
 
 class WeekNumbersQuestion(NamedTuple):
-    """`is_urgent` means that the answer decides whether some rows are booked, or that the user has given one."""
+    """`is_urgent` means that the answer decides whether some rows are booked, or that the user has given one.
+
+    `counting` says how the weeks were counted, if the term has a recess.
+    """
 
     fields: WeekNumbersFields
     is_urgent: bool
+    counting: str
 
 
-def build_week_numbers_question(parsed_file: RequestImport, form: Mapping[str, str]) -> WeekNumbersQuestion | None:
+def build_week_numbers_question(
+    parsed_file: RequestImport, form: Mapping[str, str], translate: Translations
+) -> WeekNumbersQuestion | None:
     """Return None if the file has no column of weeks. `form` has the fields with which it was read."""
     if not parsed_file.has_hours or all(column.field != WEEKS for column in parsed_file.columns):
         return None
     fields = WeekNumbersFields.of(form)
     has_contradiction = any(error.code == "weeks_contradict_dates" for error in parsed_file.row_errors)
-    return WeekNumbersQuestion(fields, any(fields) or has_contradiction or parsed_file.doubtful_weeks is not None)
+    is_urgent = any(fields) or has_contradiction or parsed_file.doubtful_weeks is not None
+    countings = (diagnostic_in_words(note, translate) for note in parsed_file.notes if note.code in WEEK_COUNTINGS)
+    return WeekNumbersQuestion(fields, is_urgent, next(countings, ""))
