@@ -13,6 +13,7 @@ from projections.rooms.directory.events import ImportAnswersSaved
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import Times
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 
 ANY_FACULTY: Final = -1
@@ -33,6 +34,14 @@ class ListedBooking(NamedTuple):
     hours: Hours
     is_short_event: bool
     has_kept_rooms: bool
+
+
+class BookedRooms(NamedTuple):
+    """The room that a booking's rows named, or its preferences if they may have named several."""
+
+    times: Requirements
+    named_room: str = ""
+    preferences: frozenset[str] = frozenset()
 
 
 class TermDetails(NamedTuple):
@@ -60,6 +69,8 @@ class TermDetails(NamedTuple):
     """Those of `imported_sections` that were not released for leaving their list."""
     booked_lists: frozenset[tuple[int, bool]] = frozenset()
     """The faculties that have bookings under the list's name, each with whether they are from a list of exams."""
+    booked_rooms: Mapping[tuple[int, str], Sequence[BookedRooms]] = {}
+    """The named rooms of the requests of all lists, by each section's faculty id and name."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,7 +86,8 @@ class ListOptions:
     details: What is known about the term. Cross-listed sections that already share a request are combined again.
     cross_listing: Whether to look for cross-listed sections.
     by_room: Divide every section by its named rooms, which saves `with_named_rooms` a second reading.
-    rooms_and_instructors: By line, for a table without such columns. They only tell parallel classes apart.
+    books_all_rooms: Also separate the rooms of a section that has one booking for them. See `simultaneous_rooms`.
+    rooms_and_instructors: By line, for a table without such columns. They only separate rows at the same time.
     dividing_rooms: By line, for such a table, the rooms of the rows whose sections are to be divided by room.
     duration: The minutes for which a meeting lasts if its row has a start, but neither an end nor a duration.
     week_numbers: What the plain numbers in a column of weeks count. By default, the column decides.
@@ -110,9 +122,15 @@ class ListOptions:
     keeps_tables: bool = False
     week_numbers: WeekNumbering | None = None
     is_own_export: bool = False
+    books_all_rooms: bool = False
 
     meanings: Sequence[ValueMeaning] = ()
     kept_meanings: Sequence[ValueMeaning] = ()
     roles: Mapping[str, str] = field(default_factory=dict)
     stated_fields: frozenset[str] = frozenset()
     earlier_tables: Sequence[tuple[tuple[str, str], ...]] = ()
+
+    @property
+    def keeps_rooms(self) -> bool:
+        """Whether sections get the rooms that their rows name. JSON rows always do."""
+        return self.by_room or self.rooms_and_instructors is not None

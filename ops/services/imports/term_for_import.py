@@ -14,6 +14,7 @@ from nodes.rooms.wire.schema import ProgramRequest
 from ops.config.catalog_file import configured_catalog
 from ops.config.time_zone import configured_zone, current_moment
 from ops.lists.list_options import BookedPart, ListedBooking, TermDetails
+from ops.services.imports.booked_rooms import find_booked_rooms
 from ops.services.imports.continuation import continuable_imports
 from ops.services.imports.room_history import is_by_import, read_room_sources
 from ops.services.imports.unseated_meetings import read_unseated_meetings
@@ -65,7 +66,8 @@ def term_details(
     sections = set[tuple[int, str]]()
     listed_sections = set[tuple[int, str]]()
     booked_lists = set() if list_name else _lists_without_origins(history, term)
-    for booking, origin in _requests_for_row_matching(history, term).items():
+    requests = _requests_for_row_matching(history, term)
+    for booking, origin in requests.items():
         requirements = booking.requirements
         name = (origin and origin.name) or section_name(booking.program, requirements.group)
         names = name, *requirements.also
@@ -109,6 +111,7 @@ def term_details(
         frozenset(sections),
         frozenset(listed_sections),
         frozenset(booked_lists),
+        booked_rooms=find_booked_rooms(requests),
     )
 
 
