@@ -162,13 +162,18 @@ class RequestBuilder:
         """Return the term's rooms that the rows name in room columns."""
         return tuple(dict.fromkeys(chain.from_iterable(map(self._rooms_of_row, rows))))
 
+    def known_rooms(self, row: Row) -> Sequence[str]:
+        """Like `named_rooms` for one row, but also for a JSON row, whose room is in no column."""
+        if given := self._options.rooms_and_instructors:
+            return [room.id for room in self._room_finder.rooms_in(given[row.line][0])]
+        return self._rooms_of_row(row)
+
     def room_keys(self, rows: Sequence[Row]) -> frozenset[str]:
         """Return a key for each room that the rows name, whether or not the term has it."""
         keys = set[str]()
         for row in rows:
-            if given := self._options.rooms_and_instructors:
-                keys.update(room.id for room in self._room_finder.rooms_in(given[row.line][0]))
-            elif rooms := self.named_rooms([row]):
+            rooms = self.known_rooms(row)
+            if rooms or self._options.rooms_and_instructors:
                 keys.update(rooms)
             elif not means_no_time(name := self._unknown_room(row)):  # such as `TBA` or `Zoom`
                 keys.add("".join(words_in(name)))

@@ -39,6 +39,7 @@ class RequestImport:
     ids to the term's rooms that the rows name. If there are any, `read_by_room` reads the file again with a request for
     each room of a section; a file that was read in that way has `read_as_booked` instead. `unknown_rooms` has the
     named rooms that the term lacks, and `keeps_rooms` says whether the user keeps rooms, even if no row names one.
+    `read_with_all_rooms` is set if a section keeps one booking although its rows name several rooms at once.
 
     `column_table` is how the preview shows the columns, and `meanings` are in force. `skipped_faculty_ids` have
     rows that a meaning skips. `answer_notes` say how kept answers are used, and `answers_to_save` changes them.
@@ -74,6 +75,7 @@ class RequestImport:
     exported: frozenset[tuple[int, str]] | None = None
     roomless_sections: frozenset[RoomlessSection] = frozenset()
     doubtful_weeks: DoubtfulRows | None = None
+    read_with_all_rooms: Callable[[], RequestImport] | None = field(default=None, compare=False, repr=False)
 
     @property
     def row_errors(self) -> Sequence[Diagnostic]:
@@ -134,7 +136,16 @@ class RequestImport:
         """Return the import in which only the sections that were booked by room are divided by room."""
         if self.read_as_booked is None:
             return self
-        return replace(self.read_as_booked(), answer_notes=self.answer_notes, answers_to_save=self.answers_to_save)
+        return self._read_again(self.read_as_booked)
+
+    def with_all_rooms(self) -> RequestImport:
+        """Return the import in which the sections that were booked in one of their named rooms get the others too."""
+        if self.read_with_all_rooms is None:
+            return self
+        return self._read_again(self.read_with_all_rooms).with_named_rooms()
+
+    def _read_again(self, read: Callable[[], RequestImport]) -> RequestImport:
+        return replace(read(), answer_notes=self.answer_notes, answers_to_save=self.answers_to_save)
 
     def with_named_rooms(self) -> RequestImport:
         """Return the import in which the sections keep the rooms that their rows name, or prefer them if several.
@@ -142,7 +153,7 @@ class RequestImport:
         Transaction ids stay the same, except that a section that meets in several rooms becomes one request for each.
         """
         if self.read_by_room is not None:
-            by_room = replace(self.read_by_room(), answer_notes=self.answer_notes, answers_to_save=self.answers_to_save)
+            by_room = self._read_again(self.read_by_room)
             names = {
                 name
                 for _, request in self.combined_listings

@@ -164,6 +164,9 @@ def _read_source(
         result = (
             replace(result, read_as_booked=read_again) if options.by_room else replace(result, read_by_room=read_again)
         )
+    if any(section.lacks_rooms for section in sections):
+        read_all_rooms = partial(_read_source, source, replace(options, books_all_rooms=True), previous_rooms)
+        result = replace(result, read_with_all_rooms=cache(read_all_rooms))
     if not has_hours or not options.cross_listing:
         return result
     if options.columns and not (table.extra_column_indexes(CROSS_LISTING) or table.extra_column_indexes(ROOM)):
@@ -272,7 +275,9 @@ def _note_lost_times(
 def _note_repeated_rows(sections: Sequence[ImportedSection], notes: Diagnostics) -> None:
     seen_rows = set[ParsedRequestRow]()
     for section in sections:
-        if section.parsed_row in seen_rows and not section.is_parallel:
+        if section.is_parallel:
+            continue
+        if section.parsed_row in seen_rows:
             notes.add("repeated", rows=section.rows[:1])
         seen_rows.add(section.parsed_row)
 

@@ -179,6 +179,7 @@ def with_new_names(
     combined = set(details.cross_listed_sections)
     listed = dict(details.listed_bookings)
     parts = dict(details.booked_parts)
+    rooms = dict(details.booked_rooms)
     for row in table.rows:
         name = section_name(parser.program(row), table.cell(row, GROUP))
         for faculty_id, former_name in former_keys.get(table.source_rows(row)[0], ()):
@@ -188,4 +189,8 @@ def with_new_names(
                 listed.setdefault((faculty_id, name), listed[faculty_id, former_name])
             if (faculty_id, former_name) in parts:
                 parts.setdefault((faculty_id, name), parts[faculty_id, former_name])
-    return details._replace(cross_listed_sections=frozenset(combined), listed_bookings=listed, booked_parts=parts)
+            if (faculty_id, former_name) in rooms:
+                rooms.setdefault((faculty_id, name), rooms[faculty_id, former_name])
+    return details._replace(
+        cross_listed_sections=frozenset(combined), listed_bookings=listed, booked_parts=parts, booked_rooms=rooms
+    )

@@ -172,23 +172,27 @@ def separate_parallel_classes(
 ) -> Sequence[ImportedSection]:
     """Return the sections with a request for each parallel class. Warn of rows in other rooms that count once."""
     classes_by_position = {}
+    warned_rows = list[Row]()
     for position, section in enumerate(sections):
         if len(section.rows) == 1 or len(builder.room_keys(section.rows)) < 2:
             continue
         classes = _group_into_classes(_find_series(section, builder, schedule_of), by_room=bool(section.rooms))
         for members in classes:
-            for index, series in enumerate(members):
-                if any(map(series.overlaps_in_other_room, members[:index])):
-                    notes.add("room_differs", rows=next(iter(series.rows.values())))
+            if rows := _rows_in_unbooked_rooms(section, members):
+                notes.add("room_not_booked" if section.lacks_rooms else "room_differs", rows=rows)
+                warned_rows += rows
         if len(classes) > 1:
             classes_by_position[position] = classes
-    if not classes_by_position:
+    notes.discard(("equal",), warned_rows)  # the warning already says that they count once
+    if not classes_by_position and not any(section.is_parallel for section in sections):
         return sections
     result = []
     separated_rows = list[Row]()
     for position, section in enumerate(sections):
         # Ids count equal rows. Further classes get theirs last, so that they never take that of an existing booking.
-        transaction_id = section.transaction_id or builder.next_id(section.rows, section.parsed_row)
+        transaction_id = section.transaction_id
+        if not transaction_id and not section.is_parallel:
+            transaction_id = builder.next_id(section.rows, section.parsed_row)
         classes = classes_by_position.get(position, [])
         first, *others = [_build_class(section, members, times_parser) for members in classes] or [section]
         result.append(first._replace(transaction_id=transaction_id))
@@ -200,6 +204,24 @@ def separate_parallel_classes(
                 separated_rows += first_rows.values()
     notes.discard(("equal", "merged_overlap"), separated_rows)
     return result
+
+
+def _rows_in_unbooked_rooms(section: ImportedSection, members: Sequence[_RowSeries]) -> list[Row]:
+    """Return the rows of a class that name more rooms at once than it requests."""
+    rows = list[Row]()
+    for index, series in enumerate(members):
+        earlier_rooms = {each.rooms for each in members[:index] if series.overlaps_in_other_room(each)}
+        if len(earlier_rooms) >= section.parsed_row.classrooms + section.parsed_row.labs:
+            rows += chain.from_iterable(series.rows.values())
+    return rows
+
+
+def room_keys_by_class(
+    section: ImportedSection, builder: RequestBuilder, schedule_of: Callable[[Row], RowSchedule]
+) -> Iterator[frozenset[str]]:
+    """Yield the rooms of each parallel class that a section's rows make if their rooms are kept."""
+    for members in _group_into_classes(_find_series(section, builder, schedule_of), by_room=True):
+        yield frozenset[str]().union(*(series.rooms for series in members))
 
 
 def _find_series(

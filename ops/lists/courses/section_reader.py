@@ -15,7 +15,8 @@ from ops.lists.courses.legacy_ids import rows_of_older_releases, table_of_older_
 from ops.lists.courses.overlapping_rows import merge_overlaps, separate_parallel_classes
 from ops.lists.courses.section_dates import with_exact_dates
 from ops.lists.courses.sections import ImportedSection, SkippedRow, merge_rows, read_sections
-from ops.lists.files.diagnostics import Diagnostic, InvalidImportFile
+from ops.lists.courses.simultaneous_rooms import SimultaneousRooms
+from ops.lists.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from ops.lists.files.tables import Row
 from ops.lists.list_options import ListOptions
 from ops.lists.request_builder import RequestBuilder
@@ -66,7 +67,7 @@ class SectionReader:
         notes.extend(unused_times(table, lacks_ends=times_parser.lacks_ends))
         notes.extend(unused_days(table, times_parser))
 
-        divide = partial(self._divide, options=self._options)
+        divide = partial(self._divide, options=self._options, notes=notes)
         sections, left_out = read_sections(
             table, rows, times_parser, self._weeks_parser, self._row_parser, apart=self._options.apart, divide=divide
         )
@@ -81,10 +82,11 @@ class SectionReader:
         self._add_notes_on_weeks(sections)
         return self._with_dates_and_instructors(sections), left_out
 
-    def _divide(self, rows: list[ImportedSection], options: ListOptions) -> list[ImportedSection]:
+    def _divide(self, rows: list[ImportedSection], options: ListOptions, notes: Diagnostics) -> list[ImportedSection]:
         """Mark the rows of a section that must not be merged, because their bookings or their rooms differ."""
         rows = divide_like_bookings(rows, options.details.booked_parts, self._builder.column_fields)
-        return divide_by_room(rows, self._builder.named_rooms, options)
+        rows = divide_by_room(rows, self._builder.named_rooms, options)
+        return SimultaneousRooms(self._builder, self._weeks_parser.schedule, notes).separate(rows, options)
 
     def _with_legacy_ids(self, sections: Sequence[ImportedSection], rows: Sequence[Row]) -> Sequence[ImportedSection]:
         """Read `rows` again as earlier releases did, and give the sections the resulting transaction ids."""
@@ -98,7 +100,7 @@ class SectionReader:
             times_parser = RowTimesParser(table, options.first_day, options.duration, options.details.calendar)
         if not _has_section_in_several_rooms(sections, self._builder):  # those releases did not divide such a list
             options = replace(options, by_room=False)
-        divide = partial(self._divide, options=options)
+        divide = partial(self._divide, options=options, notes=row_parser.notes)
         legacy_sections, _ = read_sections(
             table, rows, times_parser, self._weeks_parser, row_parser, apart=options.apart, divide=divide
         )

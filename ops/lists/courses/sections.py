@@ -2,7 +2,7 @@
 
 Rows are merged only if they agree in `values_without_times`, and in this order:
 
-1. Duplicates count once, such as a row for each instructor.
+1. Duplicates count once, such as a row for each instructor. Those in other rooms may be separated again.
 2. Rows with the same hours join their weeks, such as a row for each Monday of the term.
 3. Rows with similar weeks join their hours: `Mo 8-10` and `We 8-10`. This needs the complete weeks from step 2.
 """
@@ -66,7 +66,8 @@ class ImportedSection(NamedTuple):
     rooms: The rooms that its rows name, if rows in different rooms are kept apart.
     transaction_id: The id that earlier releases derived from its rows, or "" if they read them in the same way.
     kept_values: The values of its booking that the list does not state, if the section has bookings with others.
-    is_parallel: Whether it was separated from an earlier class of its section that meets at the same time.
+    is_parallel: Whether it was separated from another class or room of its section at the same time.
+    lacks_rooms: Whether its section keeps one booking for rows in several rooms. See `simultaneous_rooms`.
     former_times: As in `ImportedRequest`.
     """
 
@@ -79,6 +80,7 @@ class ImportedSection(NamedTuple):
     kept_values: tuple[object, ...] = ()
     is_parallel: bool = False
     former_times: tuple[tuple[Hours, Weeks], ...] = ()
+    lacks_rooms: bool = False
 
     @property
     def first_row(self) -> Row:

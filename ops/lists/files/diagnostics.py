@@ -40,6 +40,14 @@ TERMINAL_TEMPLATES: Final[Mapping[str, str]] = {
         "the weeks in column {a} are counted from the start of the term, including {b}: if the list skips that break, "
         "pass --week-numbers teaching, and otherwise --week-numbers term"
     ),
+    "room_differs": (
+        "same time as another row of its section, but another room: only one room is booked. To book both, name one of "
+        "the term's rooms in each row, and pass --keep-rooms"
+    ),
+    "room_not_booked": (
+        "same time as another row of its section, but another room: only one room is booked, as in earlier imports. "
+        "To book both, run aulario import once with --again, or send the list once without this row"
+    ),
     "unused_calendar_weeks": (
         "column {a} has calendar weeks, but is not used, because the earlier list did not use it: "
         'pass --column "{a}=weeks"'
@@ -81,7 +89,7 @@ WARNINGS: Final = frozenset((
     "nameless_meeting", "bad_account", "many_accounts", "accounts_need_upgrade", "week_counts", "unused_labs",
     "outside_domain", "unused_column", "kept_skip", "su_is_sunday", "compact_start", "doubtful_weeks",
     "unused_calendar_weeks", "one_day_range", "unread_days", "unread_dates", "split_calendar_weeks",
-    "other_term_dates", "recess_counted_by_default",
+    "other_term_dates", "recess_counted_by_default", "room_not_booked",
 ))  # fmt: skip
 """The notes that are shown above a preview, because they often mean that the file was not read as intended."""
 

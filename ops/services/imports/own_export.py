@@ -107,6 +107,7 @@ class OwnExport:
             combinable_listings=combinable,
             read_by_room=parsed.read_by_room and partial(self.to_import, parsed.read_by_room),
             read_as_booked=parsed.read_as_booked and partial(self.to_import, parsed.read_as_booked),
+            read_with_all_rooms=parsed.read_with_all_rooms and partial(self.to_import, parsed.read_with_all_rooms),
             exported=frozenset(self.kept_keys),
         )
 

@@ -35,11 +35,15 @@ _preview_slots = threading.BoundedSemaphore(PREVIEWS_MAX)
 
 
 class FileChoices(NamedTuple):
-    """Whether to keep a file's rooms, combine its cross-listed sections, and combine those that seem double-booked."""
+    """Whether to keep a file's rooms, combine its cross-listed sections, and combine those that seem double-booked.
+
+    `books_all_rooms` gives a section its other named rooms, if it was booked in only one.
+    """
 
     keeps_rooms: bool = False
     combines_sections: bool = False
     combines_clashes: bool = False
+    books_all_rooms: bool = False
 
 
 PRESELECTED_CHOICES: Final = FileChoices(keeps_rooms=True, combines_sections=True)
@@ -90,13 +94,22 @@ class ImportJob(ListImport):
         """Whether the file names rooms that could be kept, or has sections that could be combined."""
         return bool(self.file_as_read.named_room_count or self.file_as_read.combinable_listings)
 
+    @property
+    def offers_all_rooms(self) -> bool:
+        """Whether to show the choice `books_all_rooms`. Once it is made, no section lacks a room any more."""
+        choices = self.file_choices
+        return choices.keeps_rooms and (choices.books_all_rooms or self.parsed_file.read_with_all_rooms is not None)
+
     def file_with_room_choice(self, choices: FileChoices) -> RequestImport:
         """Return the file with or without its named rooms. The first change of that choice reads the file again."""
         file = self.file_as_read
         if not choices.keeps_rooms or all(column.field != ROOM for column in file.columns):
             return file.without_named_rooms()
         # If the term has none of the rooms, the page offers no choice, so a note on every row could not be turned off.
-        return file.with_named_rooms() if file.named_room_count else replace(file, keeps_rooms=True, unknown_rooms={})
+        if not file.named_room_count:
+            return replace(file, keeps_rooms=True, unknown_rooms={})
+        file = file.with_named_rooms()
+        return file.with_all_rooms() if choices.books_all_rooms else file
 
     def apply_file_choices(self) -> None:
         """Apply the user's choices to the file as it was read. Refresh the preview afterwards."""
@@ -108,6 +121,8 @@ class ImportJob(ListImport):
             groups += file.combinable_groups(clashing=True)
         self.parsed_file = file.with_combined_sections(groups)
         self.uncombined_file = file
+        if self.review is not None:  # the warnings about rooms depend on the choices
+            self.review = self.review._replace(notes=file.notes)
 
         def new_indexes(old_indexes: frozenset[int]) -> frozenset[int]:
             ticked_rows = {row for index, row in enumerate(old_rows) if index in old_indexes}

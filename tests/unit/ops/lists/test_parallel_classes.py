@@ -49,15 +49,29 @@ def noted_lines(imported, code):
         (f"Mo 8-10,TBA,TBA|{ADA}|{BEN}", [[2, 3], [4]], [3], []),
         (f"{ADA}|{BEN}|We 8-10,plain,Ada Brook|We 8-10,large,Ben Stone", [[2, 4], [3, 5]], [], []),
         (f"Mo We 8-10,plain,Ada|{BEN}", [[2], [3]], [], []),
-        (f"{ADA}|{BEN}|Mo 8-10,plain,Ben Stone|Mo 8-10,large,Ada Brook", [[2, 3, 4, 5]], [3, 4, 5], [3, 5]),
+        (f"{ADA}|Mo 8-10,Annex 7,Ada Brook", [[2, 3]], [], [3]),
         *((f"{ADA}|Mo 8-10,{room},Ben", [[2, 3]], [3], []) for room in ("PLAIN", "", "TBA", "To be announced")),
-        *((f"{ADA}|Mo 8-10,large,{name}", [[2, 3]], [3], [3]) for name in ('"BROOK, Ada"', "", "T.B.A.", "Staff")),
     ],
 )
 def test_rows_are_parallel_only_if_rooms_and_instructors_differ(rows, expected, duplicates, warned, by_room):
     imported = read(text_of(rows), by_room=by_room)
     assert lines(imported) == expected
     assert (noted_lines(imported, "equal"), noted_lines(imported, "room_differs")) == (duplicates, warned)
+
+
+@pytest.mark.parametrize(
+    ("rows", "by_room", "duplicates"),
+    [
+        (f"{ADA}|{BEN}|Mo 8-10,plain,Ben Stone|Mo 8-10,large,Ada Brook", [[2, 4], [3, 5]], [4]),
+        *((f"{ADA}|Mo 8-10,large,{name}", [[2], [3]], []) for name in ('"BROOK, Ada"', "", "T.B.A.", "Staff")),
+    ],
+)
+def test_rows_that_differ_only_in_rooms_count_once_unless_rooms_are_kept(rows, by_room, duplicates):
+    imported = read(text_of(rows))
+    assert lines(imported) == [sorted(by_room[0] + by_room[1])]
+    assert (noted_lines(imported, "equal"), noted_lines(imported, "room_differs")) == (duplicates, by_room[1])
+    kept = imported.with_named_rooms()
+    assert (lines(kept), noted_lines(kept, "room_differs")) == (by_room, [])
 
 
 @pytest.mark.parametrize(("roles", "count"), [("room,accounts", 2), ("room,-", 1), ("-,accounts", 1)])
@@ -100,7 +114,7 @@ def test_cross_listing_code_does_not_join_parallel_classes():
     [
         ({"details": {"instructor": "Ada"}}, {"details": {"instructor": "Ben"}}, ["plain", "large"]),
         ({"accounts": ["ada@example.edu"]}, {"accounts": ["ben@example.edu"]}, ["plain", "large"]),
-        ({"details": {"instructor": "Ada"}}, {}, [""]),
+        ({"details": {"instructor": "Ada"}}, {}, ["plain", "large"]),
     ],
 )
 def test_json_rows(group, first, second, rooms):
@@ -108,7 +122,7 @@ def test_json_rows(group, first, second, rooms):
     body = {"sections": [row | first | {"room": "plain"}, row | second | {"room": "large"}]}
     parsed = parse_section_list(msgspec.convert(body, SectionList).sections, TERM, FACULTIES, DETAILS)
     assert [request.room for request in parsed.parsed_file.requests] == rooms
-    assert ("only one room is booked" in str(parsed.notes)) == (len(rooms) == 1)
+    assert not parsed.notes
 
 
 def downloaded_rooms(registrar, rows):

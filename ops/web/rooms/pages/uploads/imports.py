@@ -310,7 +310,7 @@ class _ImportPages:
         if job.review and _changes_reading(fields, job.review):
             return await self._read_file_again(request, job.review, fields)
         choices = _read_file_choices(job.file_choices if "vista" in fields else FileChoices(), fields)
-        if choices.keeps_rooms != job.file_choices.keeps_rooms:  # a second reading must not block the event loop
+        if choices != job.file_choices:  # a second reading must not block the event loop
             await run_in_threadpool(job.file_with_room_choice, choices)
         await job.wait_for_preview()
         if (
@@ -438,7 +438,7 @@ def _read_file_choices(choices: FileChoices, fields: FormData) -> FileChoices:
     keeps_rooms = fields.get("aulas") == "conservar"
     combines = fields.get("juntos") == "1"
     if _has_boxes(fields, "elegidas"):
-        return FileChoices(keeps_rooms, combines, "choques" in fields)
+        return FileChoices(keeps_rooms, combines, "choques" in fields, "todas_aulas" in fields)
     if "juntos" in fields:
         choices = choices._replace(combines_sections=combines, combines_clashes=combines)
     return choices._replace(keeps_rooms=keeps_rooms) if "aulas" in fields else choices
