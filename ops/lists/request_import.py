@@ -82,6 +82,12 @@ class RequestImport:
         return [reason for row in self.skipped_rows for reason in row.reasons]
 
     @property
+    def has_only_unknown_faculties(self) -> bool:
+        """Whether the file names faculties, none of which exists, and therefore requests nothing."""
+        has_known_faculty = all(note.code != "no_known_faculty" for note in self.notes)
+        return bool(self.unknown_faculties) and not has_known_faculty and not self.requests
+
+    @property
     def unusable_answers(self) -> Sequence[Diagnostic]:
         """Why the list cannot be read as earlier ones were. Only a person may send such a list."""
         return [note for note in (*self.answer_notes, *self.notes) if note.code in UNUSABLE_ANSWERS]

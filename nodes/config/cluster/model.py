@@ -349,8 +349,12 @@ class ClusterConfig:
         for faculty in self.faculties:
             if faculty.id == faculty_id:
                 return faculty
+        raise ConfigError("faculties", self.describe_unknown_faculty(faculty_id))
+
+    def describe_unknown_faculty(self, faculty_id: int) -> str:
+        """Return the error message for an id that names no faculty."""
         ids = ", ".join(str(known_id) for known_id in self.faculty_names() if known_id != faculty_id)
-        raise ConfigError("faculties", f"there is no faculty {faculty_id} (known: {ids or 'none'})")
+        return f"there is no faculty {faculty_id} (known: {ids or 'none'})"
 
     def faculty_names(self) -> dict[int, str]:
         """Return the names of the faculties by id, including the added ones, which have no process."""

@@ -28,6 +28,7 @@ TERMINAL_TEMPLATES: Final[Mapping[str, str]] = {
         '"{a}=from" and give an end or a duration; first undo any import of this file without times'
     ),
     "offset_ignored": "UTC offsets are ignored and times are read as written, because no time_zone is configured",
+    "no_known_faculty": "column {a} names no known faculty: use --add-faculties, --column or --faculty ID",
     "teachers": "column {a} is ignored because it names no known faculty",
     "titles": "skipped: this row looks like a header, not a {a}",
     "names": "{a} names are taken from column {b}, not from {c}",

@@ -148,8 +148,8 @@ def parse_arguments(call_type: type[_Call], arguments: Mapping[str, object]) -> 
 
 
 def require_faculty(config: ClusterConfig, faculty: int) -> None:
-    if faculty not in (known := config.faculty_names()):
-        raise invalid_argument("faculty", f"there is no faculty {faculty} (known: {', '.join(map(str, known))})")
+    if faculty not in config.faculty_names():
+        raise invalid_argument("faculty", config.describe_unknown_faculty(faculty))
 
 
 def invalid_argument(name: str, problem: str) -> InvalidInput:

@@ -18,6 +18,7 @@ from ops.commands.rooms.correction_submission import (
 )
 from ops.commands.rooms.options.booking_fields import field_retry_options, parse_day_options, parse_field_options
 from ops.commands.rooms.options.correction_scope import ScopeOptions
+from ops.commands.rooms.options.known_faculty import require_known_faculty
 from ops.commands.rooms.options.meeting_times import print_notes
 from ops.commands.terminal.abbreviations import expand_abbreviated_id
 from ops.config.cluster_options import ClusterOptions
@@ -48,6 +49,7 @@ def amend_request(
     attempt = sender.attempt(options["reason"], options["transaction_id"], options["read_seq"])
     print_notes(outside_account_notes(cluster.load_configuration(), change.fields.accounts or ()))
     history = local_log(cluster).current()
+    require_known_faculty(options["faculty_id"], cluster, history)
     booking = _find_confirmed_booking(
         history, typed_id, options["faculty_id"], options["term"], restores=change.restore
     )

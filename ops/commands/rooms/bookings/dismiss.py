@@ -19,6 +19,7 @@ from ops.commands.rooms.operator_requests import (
     send_and_print_reply,
     validate_request,
 )
+from ops.commands.rooms.options.known_faculty import require_known_faculty
 from ops.commands.terminal.abbreviations import may_be_abbreviated
 from ops.commands.terminal.options import NAME, cluster_options, require_valid_name
 from ops.commands.terminal.output import output_option
@@ -70,7 +71,9 @@ def dismiss(
     """
     config = cluster.load_configuration()
     require_valid_name("--reason", reason)
-    denials = _matching_denials(local_log(cluster).current(), request, faculty_id)
+    history = local_log(cluster).current()
+    require_known_faculty(faculty_id, cluster, history)
+    denials = _matching_denials(history, request, faculty_id)
     if not denials:
         problem = f"no denied request {printable_text(request)} awaits a decision"
         raise OperationError(

@@ -15,6 +15,7 @@ from ops.commands.rooms.correction_submission import (
 )
 from ops.commands.rooms.operator_requests import FACULTY_ID, as_option, principal_retry_option
 from ops.commands.rooms.options.correction_scope import ScopeOptions, scope_options
+from ops.commands.rooms.options.known_faculty import require_known_faculty
 from ops.commands.rooms.options.read_position import read_position_option, read_position_retry_option
 from ops.commands.terminal.abbreviations import expand_abbreviated_id, may_be_abbreviated
 from ops.commands.terminal.options import NAME, NON_EMPTY_NAME, cluster_options
@@ -101,6 +102,8 @@ def release(
     except (OperationError, LogError, PermissionError):
         if is_abbreviated:  # a client may have chosen a short id
             echo(f"note: cannot read a log on this machine, so {transaction} is taken as the complete id", err=True)
+    else:  # without a log, only the primary knows the former faculties
+        require_known_faculty(faculty_id, cluster, history)
     transaction_id = expand_abbreviated_id(transaction, history.transaction_ids(faculty_id))
     bookings = history.bookings_with_id(transaction_id, faculty_id)
     # Only a retry, which states its position, may find the booking released by its first attempt.

@@ -304,8 +304,8 @@ def print_json_unclear_rows(report: ImportReport) -> None:
         print_json({"line": row.line, "change": row.kind, "rooms": list(row.rooms), "notes": [row.reason]})
 
 
-def print_results(report: ImportReport, submission: BulkSubmission, elapsed_s: float) -> None:
-    """Print the totals, and the rows that were sent and got no rooms."""
+def print_results(report: ImportReport, submission: BulkSubmission, elapsed_s: float, previewed: ImportReport) -> None:
+    """Print the totals, and the rows that were sent and got no rooms. A cause in `previewed` is not repeated."""
     counts = Counter(row.status or "not asked" for row in report.rows)
     changed_ids = {row.transaction_id for row in report.results_by_kind[RowKind.CHANGED] if row.status == ACCEPTED}
     released_count = sum(row.status == CANCELED for row in report.results_by_kind[RowKind.MISSING])
@@ -320,16 +320,31 @@ def print_results(report: ImportReport, submission: BulkSubmission, elapsed_s: f
     ]
     summary = ", ".join(f"{number} {status}" for status, number in counts.most_common())
     echo("; ".join((f"{summary} in {elapsed_s:.1f} s", *effects)))
+    shown_causes = _causes_in_preview(previewed)
+
+    def unless_shown(row: RowResult, cause: str) -> str:
+        return "see the preview" if (row.line, row.name, cause) in shown_causes else cause
+
     rows = [
-        {"line": row.line, "program": row.name, "why": f"{row.status}: {row.reason}"}
+        {"line": row.line, "program": row.name, "why": f"{row.status}: {unless_shown(row, row.reason)}"}
         for row in report.rows
         if row.status not in (ACCEPTED, PENDING) and not row.is_repeated
     ]
     lacking_rooms = [row for row in report.rows if row.newly_unplaced_count]
-    rows += [{"line": row.line, "program": row.name, "why": row.taken_dates} for row in lacking_rooms]
+    rows += [
+        {"line": row.line, "program": row.name, "why": unless_shown(row, row.taken_dates)} for row in lacking_rooms
+    ]
     if rows:
         print_table(rows, ("line", "program", "why"))
     if lacking_rooms:
         echo("To see the meetings without a room and what would help, run: aulario today")
     if any(row.status == DENIED for row in report.results_by_kind[RowKind.UNPLACED]):
         echo("To see who has the rooms and what would help, run: aulario explain PROGRAM")
+
+
+def _causes_in_preview(report: ImportReport) -> set[tuple[int | None, str, str]]:
+    """Return the line, name and cause of each row whose problem the printed preview explains."""
+    causes = {(row.line, row.name, row.taken_dates) for row in report.rows_with_taken_dates}
+    for kind in (RowKind.UNPLACED, RowKind.CONFLICTING, RowKind.CHANGED):
+        causes.update((row.line, row.name, row.reason) for row in report.results_by_kind[kind])
+    return causes

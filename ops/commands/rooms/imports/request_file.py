@@ -22,6 +22,7 @@ from ops.cluster.outage_advice import describe_outage
 from ops.commands.log.command_log import local_log
 from ops.commands.log.queries import longest_history
 from ops.commands.rooms.imports.file_options import FileOptions
+from ops.commands.rooms.imports.import_errors import find_import_error, without_notes_in
 from ops.commands.rooms.imports.import_output import (
     LANGUAGE,
     ProgressLine,
@@ -37,7 +38,8 @@ from ops.commands.rooms.imports.import_output import (
     print_section_list_changes,
 )
 from ops.commands.rooms.imports.value_output import print_answer_notes, print_errors_to_stderr, print_value_summary
-from ops.commands.rooms.options.import_files import read_import_file
+from ops.commands.rooms.options.import_files import print_file_warnings, read_import_file
+from ops.commands.rooms.options.known_faculty import require_current_faculty
 from ops.commands.rooms.options.unknown_faculties import FacultiesToAdd
 from ops.commands.terminal.abbreviations import room_list
 from ops.commands.terminal.confirmation import ask_confirmation
@@ -67,7 +69,7 @@ from ops.services.imports.import_preview import (
     PlanningProgress,
 )
 from ops.services.imports.import_results import PENDING, ImportReport, RowKind, RowResult
-from ops.services.imports.list_import import ListImport, find_file_error, with_list_choices
+from ops.services.imports.list_import import ListImport, with_list_choices
 from ops.services.imports.list_reader import ListReader, ReadOptions
 from ops.services.imports.log_access import LocalImportLog
 from ops.services.imports.preview_mismatches import MismatchCause
@@ -116,6 +118,7 @@ def import_request_file(
         raise click.UsageError("--keep-columns needs --columns")
     gc.set_threshold(YOUNG_OBJECTS_MAX)
     config = current_configuration(cluster, local_log(cluster))
+    require_current_faculty(faculty_id, config)
     assume_yes = options.yes
     is_default_term = term is None
     term = config.current_term if term is None else term
@@ -126,6 +129,10 @@ def import_request_file(
     except OperationError:  # no log on this machine, which the preview reports
         reader = ListReader.for_term(None, config, term)
     parsed_file = _read_request_file(file, reader, faculty_id, options, new_faculties)
+    if parsed_file.has_only_unknown_faculties:
+        if output == JSON and options.show_all:
+            print_json_unclear_rows(ImportReport(parsed_file, None, _SAY))
+        new_faculties.refuse_file(file, parsed_file)
     config = new_faculties.config
     sender = Sender.for_command(config)
     job = _TerminalImport(
@@ -141,7 +148,9 @@ def import_request_file(
         is_dry_run=options.is_dry_run,
     )
     preview = job.plan_if_possible() if parsed_file.requests and not parsed_file.problems else None
-    parsed_file = job.parsed_file
+    error = find_import_error(job, is_unattended=assume_yes, is_default_term=is_default_term)
+    parsed_file = without_notes_in(job.parsed_file, error)
+    print_file_warnings(parsed_file)
     if (refusal := job.term_refusal) is not None:
         if output == JSON:
             report = ImportReport(parsed_file, preview, _SAY)
@@ -150,9 +159,6 @@ def import_request_file(
             print_json_results(report, {}, is_dry_run=options.is_dry_run)
         remedy = "" if refusal.code == RULE_VIOLATION else ". To choose another term, pass --term"
         raise OperationError(printable_text(f"{file}: nothing was sent: {refusal.reason}{remedy}"), REFUSED)
-    mismatch = "" if preview is None else printable_text(unrelated_list_warning(preview, term, _SAY))
-    if mismatch:
-        echo(f"warning: {mismatch}", err=True)
     if output != JSON:
         _print_preview(file, parsed_file, preview, config.faculty_names(), options)
     else:
@@ -165,20 +171,15 @@ def import_request_file(
         echo(f"note: {printable_text(note)}", err=True)
     print_answer_notes(parsed_file)
     new_faculties.print_offer()
-    if file_error := find_file_error(parsed_file, is_unattended=assume_yes):
-        if is_default_term and not parsed_file.requests:  # dates cannot be read for the wrong term
-            file_error += f". The list was read for the current term, {term}; to choose another, pass --term"
-        raise OperationError(f"{file}: {printable_text(file_error)}", REFUSED)
-    if assume_yes and job.whole_week_error:
-        raise OperationError(f"{file}: {printable_text(job.whole_week_error)}", REFUSED)
-    if (limit := job.exceeded_limit) is not None:
-        raise OperationError(f"{file}: {limit}; nothing was sent", REFUSED)
+    # This comes last, because a long preview would scroll it away before the user confirms.
+    if preview is not None and (mismatch := unrelated_list_warning(preview, term, _SAY)):
+        echo(f"warning: {printable_text(mismatch)}", err=True)
+    if error:
+        raise OperationError(f"{file}: {printable_text(error)}", REFUSED)
     if options.is_dry_run and preview is not None:
         _end_dry_run(parsed_file, preview, output)
     has_effect = preview is None or preview.rows_to_send or preview.changed_faculties or preview.moves
     if has_effect or parsed_file.answers_to_save:
-        if mismatch and not assume_yes:  # a long preview has scrolled it away
-            echo(f"warning: {mismatch}", err=True)
         description = _describe_what_will_be_sent(parsed_file, preview, term)
         ask_confirmation(f"{new_faculties.confirmation_prompt_prefix} {description}?", assume_yes)
         if not assume_yes and (names := job.find_overwritten_corrections()):
@@ -358,7 +359,7 @@ def _send_import_and_report(job: _TerminalImport, sender: Sender, cluster: Clust
     if output == JSON:
         print_json_results(report, _read_stored_receipts(submission.preview, cluster))
     else:
-        print_results(report, submission, time.monotonic() - start_s)
+        print_results(report, submission, time.monotonic() - start_s, ImportReport(parsed_file, preview, _SAY))
     if submission.unsaved_answers and not submission.is_halted:
         echo("could not keep the answers and columns with a program's key; use a faculty's or operator's", err=True)
     for name in dict.fromkeys(submission.lost_bookings.values()):

@@ -9,6 +9,7 @@ import click
 
 from ops.commands.rooms.imports.import_output import LANGUAGE
 from ops.commands.rooms.options.column_output import print_column_table, print_option_hints
+from ops.commands.rooms.options.import_files import without_warnings
 from ops.commands.terminal.wrapping import echo
 from ops.lists.answers.meanings import REQUEST_MEANINGS
 from ops.lists.files.diagnostics import Diagnostic
@@ -22,12 +23,13 @@ _SAY: Final = get_translations(LANGUAGE)
 
 
 def print_value_summary(parsed_file: RequestImport, row_errors: Sequence[Diagnostic], *, shows_all: bool) -> None:
-    """Print the table of columns, and the notes and problems by cause."""
+    """Print the table of columns, and the notes and problems by cause. The caller prints the warnings."""
     columns = parsed_file.column_table.by_priority
     click.echo()
     print_column_table(columns, shows_all=shows_all)
     print_option_hints(columns, ROLES, REQUEST_MEANINGS)
-    for label, diagnostics in (("note", parsed_file.notes), ("PROBLEM", parsed_file.problems), ("unclear", row_errors)):
+    notes = without_warnings(parsed_file.notes)
+    for label, diagnostics in (("note", notes), ("PROBLEM", parsed_file.problems), ("unclear", row_errors)):
         for text in map(str, diagnostics) if shows_all else grouped_diagnostics_in_words(diagnostics, str, _SAY):
             echo(f"{label:<8} {printable_text(text)}")
 

@@ -10,6 +10,7 @@ from ops.commands.log.options import at_option, log_options
 from ops.commands.log.queries import listed_history
 from ops.commands.rooms.listings.allocation_output import format_time_cell, print_allocations, print_records
 from ops.commands.rooms.options.allocation_filter import add_filter_options
+from ops.commands.rooms.options.known_faculty import require_known_faculty
 from ops.commands.rooms.options.write_back_option import WriteBackOptions, add_write_back_options, print_file_with_rooms
 from ops.commands.terminal.listing import print_compact_table
 from ops.commands.terminal.output import output_option
@@ -86,6 +87,7 @@ def allocations(
     """
     into.check(selected, output)
     history = listed_history(cluster, at)
+    require_known_faculty(selected.faculty_id, cluster, history)
     selected.check(history)
     if into.path is None:
         print_allocations(history, selected, output, selected.first_day_to_show(history, at))

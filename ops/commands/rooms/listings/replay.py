@@ -28,6 +28,7 @@ from ops.commands.log.queries import (
 from ops.commands.rooms.listings.allocation_output import print_allocations, print_changes, print_notes_on_closed_terms
 from ops.commands.rooms.listings.omitted_events import print_note_on_omitted_events
 from ops.commands.rooms.options.allocation_filter import add_filter_options
+from ops.commands.rooms.options.known_faculty import require_known_faculty
 from ops.commands.terminal.abbreviations import short_hash
 from ops.commands.terminal.output import output_option, print_rows
 from ops.commands.terminal.progress import progress_reporter
@@ -122,6 +123,7 @@ def replay(
             source, at, since, selected, event_digest, quick=quick
         )
         history.zone = initial_zone()
+        require_known_faculty(selected.faculty_id, cluster, history)
         selected.check(history, "in the terms that --quick checks" if quick else "up to this point")
         print_log_source(source, history.seq, history.ts_us(history.seq) if history.seq else None)
         if at is not None:

@@ -15,6 +15,7 @@ from nodes.rooms.configured_machine import configured_calendars
 from ops.commands.log.options import at_option, log_options
 from ops.commands.log.queries import listed_history
 from ops.commands.rooms.options.default_term import default_term, find_config_for_log
+from ops.commands.rooms.options.known_faculty import require_known_faculty
 from ops.commands.terminal.options import NAME
 from ops.commands.terminal.output import output_option, print_rows, print_table
 from ops.commands.terminal.wrapping import echo
@@ -89,6 +90,7 @@ def today(
     cluster = cluster.with_cached_configuration()
     translate = get_translations("en")
     history = listed_history(cluster, at)
+    require_known_faculty(faculty_id, cluster, history)
     overviews = _read_overviews(history, cluster, term, on, at)
     requests = () if free else history.pending_requests(term, None if faculty_id is None else {faculty_id})
     request_rows = [_request_row(booking, translate) for booking in requests]

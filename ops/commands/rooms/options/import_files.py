@@ -48,7 +48,6 @@ _Read = TypeVar("_Read", RoomImport, "RequestImport")
 
 _REMEDIES: Final = {
     "hidden": "unhide the rows to include them",
-    "no_known_faculty": "use --add-faculties, --column or --faculty ID",
     "no_times": "if columns have the times, choose them with --column",
     **dict.fromkeys(UNUSED_COLUMN_WARNINGS, "say what it holds with --column"),
 }
@@ -91,13 +90,15 @@ def read_room_file(
     meanings: Sequence[ValueMeaning],
     **options: Any,
 ) -> RoomImport:
-    """Read a room file with the values of `room_list_options`. Raise OperationError if it cannot be parsed."""
+    """Read a room file with the values of `room_list_options`, and print its warnings. Raise OperationError."""
     answers = Answers(meanings, forgets=forget_answers, roles=roles)
     if cluster is not None:
         with suppress(OperationError, ConfigError, LogError, PermissionError):  # this machine may have no log
             options["directory"] = local_log(cluster).current().directory
     read = partial(read_rooms, kinds=dict(kinds), faculties=faculties, answers=answers, **options)
-    return read_import_file(path, read, ROOMS.roles, ask=ask)
+    room_import = read_import_file(path, read, ROOMS.roles, ask=ask)
+    print_file_warnings(room_import)
+    return room_import
 
 
 def pasteable_room_options(room_import: RoomImport, **options: Any) -> list[str]:
@@ -129,7 +130,7 @@ def load_faculty_names(
 
 
 def read_import_file(path: Path, read: Callable[..., _Read], roles: Sequence[str], *, ask: bool = False) -> _Read:
-    """Parse a file's content with `read` and print its warnings to stderr. Raise as `refuse_file` does.
+    """Parse a file's content with `read`. Raise as `refuse_file` does.
 
     With `ask`, offer a user at a terminal to read the other sheets that have the same columns.
     """
@@ -147,7 +148,6 @@ def read_import_file(path: Path, read: Callable[..., _Read], roles: Sequence[str
                 parsed_file = read(data, sheets=(ALL_SHEETS,))
     except InvalidImportFile as error:
         refuse_file(path, error, roles)
-    print_warnings(parsed_file.notes, offers_sheets=bool(parsed_file.similar_sheets))
     return parsed_file
 
 
@@ -175,6 +175,10 @@ def refuse_file(path: Path, error: InvalidImportFile, roles: Sequence[str] = ())
     raise OperationError(printable_text(message), REFUSED) from None
 
 
+def print_file_warnings(parsed_file: RoomImport | RequestImport) -> None:
+    print_warnings(parsed_file.notes, offers_sheets=bool(parsed_file.similar_sheets))
+
+
 def print_warnings(notes: Iterable[Diagnostic], *, offers_sheets: bool = True) -> None:
     """Print the import notes that are warnings to stderr."""
     for note in notes:
@@ -190,14 +194,19 @@ def print_warnings(notes: Iterable[Diagnostic], *, offers_sheets: bool = True) -
             echo(printable_text(f"warning  {note}{remedy}"), err=True)
 
 
+def without_warnings(notes: Iterable[Diagnostic]) -> list[Diagnostic]:
+    """Return the notes that `print_warnings` does not print."""
+    return [note for note in notes if note.code not in WARNINGS]
+
+
 def print_room_file_summary(path: Path, parsed_file: RoomImport) -> None:
-    """Print how a room file was interpreted: its columns, totals per building and diagnostics."""
+    """Print how a room file was interpreted: its columns, totals per building, notes and problems."""
     echo(f"{path}: {format_count(len(parsed_file.rooms), 'room')}")
     columns = parsed_file.column_table.by_priority
     print_column_table(columns)
     print_option_hints(columns, ROOMS.roles, ROOM_MEANINGS)
     print_table(_building_rows(parsed_file.rooms), ("building", CLASSROOM + "s", LAB + "s", "joined", "seats"))
-    print_diagnostics(parsed_file.notes, parsed_file.problems)
+    print_diagnostics(without_warnings(parsed_file.notes), parsed_file.problems)
 
 
 def print_diagnostics(notes: Iterable[Diagnostic], problems: Iterable[Diagnostic]) -> None:

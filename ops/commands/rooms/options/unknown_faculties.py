@@ -5,8 +5,9 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
+from pathlib import Path
 from shlex import quote
-from typing import Any
+from typing import Any, Final, NoReturn
 
 import click
 
@@ -21,6 +22,8 @@ from ops.lists.requests import RequestImport
 from ops.services.imports.new_faculties import FacultyOffer, plan_new_faculties
 from ops.services.server_requests import send_directory_change
 from ops.text.formatting import format_count, printable_text
+
+_LISTED_NAMES_MAX: Final = 12
 
 
 class FacultiesToAdd:
@@ -80,6 +83,19 @@ class FacultiesToAdd:
         for line in self._offer_lines():
             echo(line, err=True)
 
+    def refuse_file(self, file: Path, parsed_file: RequestImport) -> NoReturn:
+        """Raise OperationError for a file that names only unknown faculties. Its preview would repeat that."""
+        for line in self._obstacle_lines():
+            echo(line, err=True)
+        names = list(map(repr, parsed_file.unknown_faculties))
+        if names[_LISTED_NAMES_MAX:]:
+            names[_LISTED_NAMES_MAX:] = ["…"]
+        known_names = ", ".join(self.config.faculty_names().values())
+        problem = f"{file}: no faculty named {', '.join(names)} (known: {known_names}); nothing was sent"
+        addition = "--add-faculties, " if self._offer.can_add else ""
+        remedy = f"Correct the file, or use {addition}--column or --faculty ID"
+        raise OperationError(printable_text(f"{problem}. {remedy}"), REFUSED)
+
     def add_accepted_faculties(self) -> None:
         """Add the accepted faculties, if any. Raise OperationError or KeysError."""
         if not self._is_offer_accepted:
@@ -100,17 +116,21 @@ class FacultiesToAdd:
         )
         return click.confirm(question, err=True)
 
-    def _offer_lines(self) -> Iterator[str]:
+    def _obstacle_lines(self) -> Iterator[str]:
         offer = self._offer
         for name, suggestion in offer.typos.items():
             remedy = f"correct the file, or create it with --add-faculty {quote(name)}"
             yield printable_text(f"faculty {name} looks like a typo of {suggestion}: {remedy}")
+        if offer.error is not None:
+            yield printable_text(f"cannot add the file's unknown faculties: {offer.error}")
+
+    def _offer_lines(self) -> Iterator[str]:
+        offer = self._offer
+        yield from self._obstacle_lines()
         if self._is_offer_accepted:
             labels = [f"{name} (id {number})" for number, name in offer.names_by_new_id.items()]
             yield printable_text(f"faculties to add: {', '.join(labels)}")
-        elif offer.error is not None:
-            yield printable_text(f"cannot add the file's unknown faculties: {offer.error}")
-        elif offer.names:
+        elif offer.can_add:
             yield printable_text(f"the cluster lacks {_format_faculty_count(offer)}: {', '.join(offer.names)}")
             yield "to create the missing faculties and import their rows, run again with --add-faculties"
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from ops.commands.rooms.options.import_files import read_import_file
+from ops.commands.rooms.options.import_files import print_file_warnings, read_import_file
 from ops.lists.answers.meanings import Answers
 from ops.lists.files.diagnostics import WARNINGS, InvalidImportFile
 from ops.lists.list_options import ListOptions
@@ -176,7 +176,9 @@ def test_sheet_that_would_stop_the_import_is_named_but_not_advised(capsys, tmp_p
     path.write_bytes(
         workbook([["Course", "Seats"], ["Art", "10"], ["Law", "20"]], [["Course", "Seats"], ["Zoo", "many"]])
     )
-    assert read_import_file(path, read, ()).similar_sheets == ()
+    parsed_file = read_import_file(path, read, ())
+    assert parsed_file.similar_sheets == ()
+    print_file_warnings(parsed_file)
     warning = capsys.readouterr().err
     assert "Hoja2" in warning and "--all-sheets" not in warning
 

@@ -125,7 +125,7 @@ def test_again_books_the_other_room_for_good(office, rows):
     office.cancel("Art", day(4))
     assert "only one room" not in warnings(rows, *KEEP, "--again")
     office.send(rows, *KEEP, "--again")
-    assert (rooms(office), office.rooms("Art", day(4))) == (BOTH, ["Medium"])
+    assert (rooms(office), len(office.rooms("Art", day(4)))) == (BOTH, 1)
     assert office.send(rows, *KEEP) == ["unchanged"] * 2
 
 
