@@ -8,7 +8,7 @@ HAS_CONFIGURED_ROOMS = True
 HEADER = "Course,Section,Hours,Room\n"
 
 
-def test_user_books_the_other_room(site, browse, tmp_path):
+def test_user_books_the_other_room(site, browse, check_look, tmp_path):
     term = "two-rooms"
     (tmp_path / "rooms.csv").write_text("room,seats\nOak,40\nElm,40\n")
     site.run("term", "open", term, "--rooms", tmp_path / "rooms.csv", "--yes")
@@ -26,6 +26,7 @@ def test_user_books_the_other_room(site, browse, tmp_path):
     rows = "Art,A,Mo 8-10,Oak\nArt,A,Mo 8-10,Elm\n"
     page = upload(rows)
     assert "Reservar también las otras aulas" in page.text("#warnings") and page.count("#new") == 0
+    check_look(page, "other-rooms")
 
     page.check("[name=todas_aulas]")
     page.click(page.find("#update"))

@@ -56,7 +56,7 @@ def test_user_chooses_what_doubtful_weeks_count(preview, check_look):
     assert copy.text.splitlines()[1] == "Art,A,Mo 8-10,38-40,A-1,"
 
 
-def test_preview_says_how_weeks_were_counted_and_offers_teaching_weeks(preview):
+def test_preview_says_how_weeks_were_counted_and_offers_teaching_weeks(preview, check_look):
     page, _ = preview("Course,Section,Hours,Weeks\nArt,A,Mo 8-10,7-12\n", has_recess=True)
     assert "incluyendo Descanso" in page.text("#warnings")
 
@@ -65,6 +65,7 @@ def test_preview_says_how_weeks_were_counted_and_offers_teaching_weeks(preview):
     assert "semanas lectivas, que omiten Descanso" in page.text("#week-counting")
     assert page.count("#warnings") == 0
     assert "22 de octubre" in page.text("#new") and "26 de noviembre" in page.text("#new")
+    check_look(page, "teaching-weeks")
 
     page.click("Reservar aula para un grupo")
     copy = page.click(page.find("a[href*='/periodos/archivos/']"))

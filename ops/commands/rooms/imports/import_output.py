@@ -342,7 +342,7 @@ def print_results(report: ImportReport, submission: BulkSubmission, elapsed_s: f
         echo("To see who has the rooms and what would help, run: aulario explain PROGRAM")
 
 
-def _causes_in_preview(report: ImportReport) -> set[tuple[int | None, str, str]]:
+def _causes_in_preview(report: ImportReport) -> set[tuple[int, str, str]]:
     """Return the line, name and cause of each row whose problem the printed preview explains."""
     causes = {(row.line, row.name, row.taken_dates) for row in report.rows_with_taken_dates}
     for kind in (RowKind.UNPLACED, RowKind.CONFLICTING, RowKind.CHANGED):
