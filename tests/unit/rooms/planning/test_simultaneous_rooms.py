@@ -140,3 +140,13 @@ def test_older_booking_gets_all_rooms_once_a_row_is_added(office):
     book_as_older_release(office)
     office.send(SMALL + MEDIUM + LARGE, *KEEP)
     assert rooms(office) == ["Large", "Medium", "Small"]
+
+
+def test_other_room_stays_while_the_older_booking_cannot_follow_its_row(office):
+    book_as_older_release(office)
+    office.run("room", "move", "Small", "Large", "--reason", "noise")
+    office.send(SMALL + MEDIUM, *KEEP, "--again")
+    booked_rooms = rooms(office)
+    assert len(booked_rooms) == 2 and "Large" in booked_rooms
+    office.send(SMALL + MEDIUM, *KEEP)
+    assert rooms(office) == booked_rooms
