@@ -183,6 +183,7 @@ class Client(Log):
         *,
         plan: bool = False,
         release_missing: bool = False,
+        release_limit: str | float | None = None,
         keep: bool = False,
         whole_term: bool = False,
         list_name: str | None = None,
@@ -193,12 +194,17 @@ class Client(Log):
         spread: bool = False,
         week_numbers: str | date | None = None,
     ) -> ImportResult:
-        """Import a term's whole list, as rows or the path of a file. With `plan`, only preview the results."""
+        """Import a term's whole list, as rows or the path of a file. With `plan`, only preview the results.
+
+        With a `release_limit` such as "25%", it raises Refused instead of releasing a larger share of the list.
+        """
         arguments = dict(locals())
         defaults = {"faculty": None, "sheets": (), "keep_rooms": False, "cross_listed": False, "spread": False}
-        for name, default in (*defaults.items(), ("week_numbers", None)):
+        for name, default in (*defaults.items(), ("week_numbers", None), ("release_limit", None)):
             if arguments[name] == default:  # older clusters refuse these arguments
                 del arguments[name]
+        if release_limit is not None:
+            arguments["release_limit"] = str(release_limit)
         if week_numbers is not None:
             arguments["week_numbers"] = str(week_numbers)
         if isinstance(rows, str | os.PathLike):

@@ -57,11 +57,18 @@ def outcome_in_words(preview: ListPreview, translate: Translations) -> str:
     return " ".join(sentences)
 
 
-def unrelated_list_warning(preview: ListPreview, term: str, translate: Translations) -> str:
-    """Return a warning if a list matches almost none of its earlier sections or releases many, or else "".
+def unrelated_list_warning(
+    preview: ListPreview, term: str, translate: Translations, *, has_release_limit: bool = False
+) -> str:
+    """Return a warning if a list matches almost none of its earlier sections or releases many, or else ""."""
+    warning = _describe_unrelated_list(preview, term, translate)
+    if warning and preview.withdrawn_bookings and not has_release_limit:
+        return f"{warning} {translate('imports.use_release_limit')}"
+    return warning
 
-    Changed rows are no match, because another term's list has many of the same courses at other times.
-    """
+
+def _describe_unrelated_list(preview: ListPreview, term: str, translate: Translations) -> str:
+    # Changed rows are no match, because another term's list has many of the same courses at other times.
     unchanged = sum(row.is_known and not row.former for row in preview.rows)
     paired = sum(row.is_known or bool(row.former) for row in preview.rows)
     missing = len(preview.missing)

@@ -21,6 +21,7 @@ class ImportCall(msgspec.Struct):
     rows: Annotated[list[Section], msgspec.Meta(min_length=1, max_length=ROWS_MAX)] = []
     plan: bool = False
     release_missing: bool = False
+    release_limit: str | None = None
     keep: bool = False
     whole_term: bool = False
     list_name: str | None = None

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from ops.errors import REFUSED, UNREACHABLE, OperationError
+from projections.rooms.commands import LIMIT_REACHED
 
 
 class ImportRefused(OperationError):
@@ -15,6 +16,18 @@ class ImportRefused(OperationError):
 
     def __reduce__(self) -> tuple[object, ...]:
         return type(self), (str(self), self.code, self.field)
+
+
+class ReleaseLimitReached(ImportRefused):
+    """An import would release `released` of its list's `total` bookings, which its release limit does not allow."""
+
+    def __init__(self, message: str, released: int, total: int) -> None:
+        super().__init__(message, LIMIT_REACHED, "release_limit")
+        self.released = released
+        self.total = total
+
+    def __reduce__(self) -> tuple[object, ...]:
+        return type(self), (str(self), self.released, self.total)
 
 
 class ImportInterrupted(OperationError):

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import itertools
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from decimal import Decimal
 from functools import partial
 from typing import ClassVar, Final, NamedTuple
 
@@ -18,6 +19,7 @@ from ops.services.bookings.new_requests import default_start_date
 from ops.services.imports.booked_dates import read_booked_dates
 from ops.services.imports.bulk_submit import BulkSubmission
 from ops.services.imports.continuation import export_digest, import_digest
+from ops.services.imports.errors import ReleaseLimitReached
 from ops.services.imports.import_preview import (
     PlanningProgress,
     preview_import,
@@ -33,6 +35,7 @@ from ops.services.imports.preview_mismatches import (
     find_mismatch_cause,
     options_for_remaining_rows,
 )
+from ops.services.imports.release_limit import ReleaseCount, count_logged_releases, count_releases
 from ops.services.imports.term_for_import import read_import_history, sections_corrected_since_preview
 from ops.services.plans import Actor
 from ops.text.formatting import format_count
@@ -42,7 +45,6 @@ from projections.rooms.domain.limits import Quotas
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.import_options import ListContext
 from projections.rooms.planning.preview import ImportedRequest, ImportOptions, ListPreview, PreviewRow
-from projections.rooms.planning.term_bookings import ImportHistory
 
 _TERM_REFUSALS: Final = (UNKNOWN_TERM, TERM_CLOSED, RULE_VIOLATION)
 
@@ -76,6 +78,8 @@ class ListImport:
     - `preview`: the result of `plan`; without one, the rows are sent in file order
     - `mismatches`: the results that differ from the preview, each with its cause
     - `was_outdated`: whether another import changed the term between the preview and the start of this one
+    - `release_limit`: the percentage of the list's bookings that it may release. It is not among the `options`, whose
+      digest identifies a retry
     """
 
     log: ImportLog
@@ -90,11 +94,15 @@ class ListImport:
     submission: BulkSubmission | None = None
     mismatches: list[tuple[PreviewMismatch, MismatchCause]] = field(default_factory=list)
     was_outdated: bool = False
+    release_limit: Decimal | None = None
     _releasable_ids: frozenset[str] | None = None
     _books_around_dates: bool = True
 
     is_in_foreground: ClassVar[bool] = False
     """Whether signals and unanswered rows stop the import. Otherwise it continues after a failover."""
+
+    release_limit_name: ClassVar[str] = "release_limit"
+    """The front end's name for `release_limit`, for messages."""
 
     def plan(self, earlier: ListPreview | None = None) -> ListPreview:
         """Plan and dry-run the rows. They keep the rooms of an `earlier` preview where possible.
@@ -161,6 +169,26 @@ class ListImport:
         has_new_rows = self.preview is None or bool(self.preview.rows_to_send)
         return f"{warnings[0]}; nothing was sent" if warnings and has_new_rows else None
 
+    def find_release_refusal(self, preview: ListPreview) -> ReleaseLimitReached | None:
+        """Return the error to raise instead of sending a preview that releases more than `release_limit` allows."""
+        if self.release_limit is None:
+            return None
+        count = count_releases(preview)
+        if not count.released:
+            return None
+        # The part that an interruption leaves may be within the limit although the whole import is not.
+        if preview.continuable and (import_id := self._continued_id(preview.continuable, preview.options)):
+            earlier_count = self.log.query(partial(count_logged_releases, import_id=import_id))
+            count = ReleaseCount(count.released + earlier_count, count.total + earlier_count)
+        if not count.exceeds(self.release_limit):
+            return None
+        message = (
+            f"the import would release {count.released} of the list's {count.total} sections, which exceeds the limit "
+            f"of {self.release_limit:f}%; {'nothing was sent' if self.submission is None else 'it was stopped'}. "
+            f"Check that the export is complete, and if it is, import it once without {self.release_limit_name}"
+        )
+        return ReleaseLimitReached(message, count.released, count.total)
+
     def find_overwritten_corrections(self) -> list[str]:
         """Return the sections that the import would change or release, and that were corrected since its preview."""
         if self.preview is None or not (self.preview.changed_rows or self.preview.withdrawn_bookings):
@@ -191,7 +219,10 @@ class ListImport:
         return self.parsed_file.requests if self.preview is None else self.preview.imported_requests
 
     def send(self, submission: BulkSubmission, *, is_unattended: bool) -> None:
-        """Send until every row has a result, or the import cannot continue. Raises what `BulkSubmission.send` does."""
+        """Send until every row has a result, or the import cannot continue. Raises what `BulkSubmission.send` does.
+
+        It also raises ReleaseLimitReached for a new plan. The caller checks the first, with `find_release_refusal`.
+        """
         # Once this import has started, earlier ones can add nothing. But what they added since its preview would make a
         # changed row look new, and book it twice.
         start_seq = submission.start()
@@ -243,9 +274,12 @@ class ListImport:
 
     def _adopt_new_plan(self, submission: BulkSubmission, options: ImportOptions) -> bool:
         preview = self.replan(options, submission.preview)
-        if preview is not None:
-            submission.adopt_preview(preview)
-        return preview is not None
+        if preview is None:
+            return False
+        if refusal := self.find_release_refusal(preview):
+            raise refusal
+        submission.adopt_preview(preview)
+        return True
 
     def _compute_preview(self, options: ImportOptions, earlier: ListPreview | None) -> ListPreview:
         # The plan must know what has been sent so far.
@@ -262,7 +296,7 @@ class ListImport:
             releasable=self._releasable_ids,
             exported=self.parsed_file.exported,
             roomless_sections=self.parsed_file.roomless_sections,
-            continued_id=self._continued_id(history, options) if history.unseated else "",
+            continued_id=self._continued_id(history.continuable, options) if history.unseated else "",
             books_around_dates=self._books_around_dates,
         )
 
@@ -276,7 +310,7 @@ class ListImport:
         assert isinstance(item, ListPreview), "the last item is the preview"
         return item
 
-    def _continued_id(self, history: ImportHistory, options: ImportOptions) -> str:
+    def _continued_id(self, continuable: Mapping[str, str], options: ImportOptions) -> str:
         """Return the id under which a part of this import was sent, if any."""
         if self.submission is not None and self.submission.import_id:
             return self.submission.import_id
@@ -287,8 +321,8 @@ class ListImport:
                 digest = import_digest(self.parsed_file.requests, sent_options)
             else:
                 digest = export_digest(self.parsed_file.file_sha256, sent_options)
-            if digest in history.continuable:
-                return history.continuable[digest]
+            if digest in continuable:
+                return continuable[digest]
         return ""
 
     def _changeable_faculties(self) -> frozenset[int] | None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from decimal import Decimal
 from functools import partial
 from typing import NamedTuple
 
@@ -28,6 +29,7 @@ from ops.services.imports.list_import import ListImport, find_file_error, with_l
 from ops.services.imports.list_reader import ListReader, ReadOptions
 from ops.services.imports.log_access import ImportLog
 from ops.services.imports.permissions import requestable_faculties, require_permission
+from ops.services.imports.release_limit import parse_release_limit
 from ops.services.imports.room_division import read_booked_sections
 from ops.services.imports.section_list_parser import ParsedList, Section, cell_text, named_room_ids, parse_section_list
 from ops.services.imports.section_results import ImportResult, build_import_result
@@ -57,6 +59,7 @@ class SectionsToImport(NamedTuple):
     charset: str = ""
     spread: bool = False
     week_numbers: str | None = None
+    release_limit: str | None = None
 
 
 def check_sections(
@@ -67,6 +70,7 @@ def check_sections(
         if sections.file is None and getattr(sections, option):
             raise invalid_argument(option, "applies only to a file; omit it, or send a file instead of rows")
     _parse_week_numbers(sections)
+    _parse_release_limit(sections)
     if sections.faculty is not None:
         require_faculty(config, sections.faculty)
     if not requestable_faculties(config, actor):
@@ -124,7 +128,15 @@ def import_sections(
 
     term, parsed_file = sections.term, parsed_list.parsed_file
     job = _UnattendedImport(
-        log, config, get_actor(), term, parsed_file, options, sections.whole_term, check_permission=check_permission
+        log,
+        config,
+        get_actor(),
+        term,
+        parsed_file,
+        options,
+        sections.whole_term,
+        release_limit=_parse_release_limit(sections),
+        check_permission=check_permission,
     )
     preview = job.plan()
     if is_file:
@@ -140,6 +152,9 @@ def import_sections(
     if (limit := job.exceeded_limit) is not None:
         detail = f"{limit.requests} of the requests would exceed a limit: {limit.reason}"
         raise ImportRefused(detail, LIMIT_REACHED, "file" if is_file else f"sections[{limit.line - 1}]")
+    release_refusal = job.find_release_refusal(preview)
+    if sender is not None and release_refusal is not None:
+        raise release_refusal
     if sender is not None and job.term_refusal is None:
         on_send(len(job.requests))
         submission = job.prepare_submission(sender)
@@ -147,9 +162,19 @@ def import_sections(
         receipts = log.query_after(partial(_read_receipts, submission), submission.last_receipt, submission.preview.seq)
         _require_final_results(submission)
     report = ImportReport(job.parsed_file, preview, get_translations("en"), submission)
-    warning = unrelated_list_warning(preview, sections.term, get_translations("en")) or None
+    warning = _describe_doubts(job, preview, release_refusal)
     parsed_list = _with_room_notes(sections.rows, parsed_list, report, RoomFinder(reader.details.catalog))
     return build_import_result(sections.rows, parsed_list, report, preview, receipts, submission, warning)
+
+
+def _describe_doubts(job: ListImport, preview: ListPreview, refusal: ImportRefused | None) -> str | None:
+    """Return the result's `warning`. A preview's includes the `refusal` that the import would get."""
+    has_limit = job.release_limit is not None
+    warning = unrelated_list_warning(preview, job.term, get_translations("en"), has_release_limit=has_limit)
+    if refusal is not None:
+        text = str(refusal)
+        warning += f" {text[0].upper()}{text[1:]}."
+    return warning.strip() or None
 
 
 def _with_room_notes(
@@ -202,6 +227,13 @@ def _parse_week_numbers(sections: SectionsToImport) -> WeekNumbering | None:
         return None if sections.week_numbers is None else parse_week_numbering(sections.week_numbers)
     except ValueError as error:
         raise invalid_argument("week_numbers", str(error)) from None
+
+
+def _parse_release_limit(sections: SectionsToImport) -> Decimal | None:
+    try:
+        return None if sections.release_limit is None else parse_release_limit(sections.release_limit)
+    except ValueError as error:
+        raise invalid_argument("release_limit", str(error)) from None
 
 
 @dataclass(kw_only=True)

@@ -98,7 +98,9 @@ class ImportResult(msgspec.Struct):
     import_id: Annotated[
         str | None, Meta(description="The id to undo it with; null if it sent nothing and is not `repeated`.")
     ] = None
-    warning: Annotated[str | None, Meta(description="Set if the list seems cut short, or for another term.")] = None
+    warning: Annotated[
+        str | None, Meta(description="Set if the list seems cut short or for another term, or exceeds `release_limit`.")
+    ] = None
     notes: Annotated[list[str], Meta(description="How the list was read, including warnings and skipped rows.")] = []
     missing_members: list[MissingMember] = []
     repeated: Annotated[

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -25,6 +25,20 @@ from ops.commands.terminal.options import (
 from ops.commands.terminal.output import output_option
 from ops.config.cluster_options import ClusterOptions
 from ops.text.output_formats import JSON, TABLE
+
+if TYPE_CHECKING:
+    from decimal import Decimal
+
+
+def _parse_release_limit(_context: click.Context, _option: click.Parameter, text: str | None) -> Decimal | None:
+    if text is None:
+        return None
+    from ops.services.imports.release_limit import parse_release_limit  # slow to import
+
+    try:
+        return parse_release_limit(text)
+    except ValueError as error:
+        raise click.BadParameter(str(error)) from None
 
 
 @click.command("import")
@@ -52,6 +66,12 @@ from ops.text.output_formats import JSON, TABLE
     help="Let rows win over changes made by hand, or add changed rows as new.",
 )
 @click.option("--release-missing", is_flag=True, help="The list is complete: release the sections that have left it.")
+@click.option(
+    "--release-limit",
+    callback=_parse_release_limit,
+    metavar="PERCENT",
+    help="Send nothing if at least 20 sections would be released, and more than this share of the list's.",
+)
 @click.option(
     "--list", "list_name", type=NAME, metavar="NAME", help="Keep this list apart from others with the same sections."
 )
@@ -104,6 +124,7 @@ def import_file(
       aulario import courses.csv --faculty 1 --dry-run -o json
       aulario import courses.csv --column "Size=seats" --value "Type:Workshop=lab"
       aulario import courses.csv --faculty 1 --release-missing --move
+      aulario import courses.csv --faculty 1 --release-missing --release-limit 25% --yes
     """
     # Imported here because it is slow, and `aulario request` loads this module.
     if (module := "ops.commands.rooms.imports.request_file") not in sys.modules:

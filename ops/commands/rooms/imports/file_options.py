@@ -6,6 +6,8 @@ from datetime import datetime
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
+    from decimal import Decimal
+
     from ops.lists.answers.meanings import ValueMeaning
     from ops.lists.times.week_numbering import WeekNumbering
 
@@ -37,5 +39,6 @@ class FileOptions(NamedTuple):
     forget_answers: bool
     show_all: bool
     is_dry_run: bool
+    release_limit: Decimal | None = None
     spread: bool = False
     week_numbers: WeekNumbering | None = None

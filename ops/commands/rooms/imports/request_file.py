@@ -61,7 +61,7 @@ from ops.services.imports.bulk_submit import (
     BulkSubmission,
     current_rooms,
 )
-from ops.services.imports.errors import FacultyUnreachable, ImportInterrupted
+from ops.services.imports.errors import FacultyUnreachable, ImportInterrupted, ImportRefused
 from ops.services.imports.import_preview import (
     YOUNG_OBJECTS_MAX,
     PlanningProgress,
@@ -137,6 +137,7 @@ def import_request_file(
         _build_import_options(options),
         options.whole_term,
         bypasses_faculties=sender.caller.operator is not None,
+        release_limit=options.release_limit,
         skips_confirmation=assume_yes,
         is_dry_run=options.is_dry_run,
     )
@@ -150,7 +151,10 @@ def import_request_file(
             print_json_results(report, {}, is_dry_run=options.is_dry_run)
         remedy = "" if refusal.code == RULE_VIOLATION else ". To choose another term, pass --term"
         raise OperationError(printable_text(f"{file}: nothing was sent: {refusal.reason}{remedy}"), REFUSED)
-    mismatch = "" if preview is None else printable_text(unrelated_list_warning(preview, term, _SAY))
+    mismatch = ""
+    if preview is not None:
+        has_limit = options.release_limit is not None
+        mismatch = printable_text(unrelated_list_warning(preview, term, _SAY, has_release_limit=has_limit))
     if mismatch:
         echo(f"warning: {mismatch}", err=True)
     if output != JSON:
@@ -173,8 +177,11 @@ def import_request_file(
         raise OperationError(f"{file}: {printable_text(job.whole_week_error)}", REFUSED)
     if (limit := job.exceeded_limit) is not None:
         raise OperationError(f"{file}: {limit}; nothing was sent", REFUSED)
+    release_refusal = None if preview is None else job.find_release_refusal(preview)
     if options.is_dry_run and preview is not None:
-        _end_dry_run(parsed_file, preview, output)
+        _end_dry_run(parsed_file, preview, output, release_refusal)
+    if release_refusal is not None:
+        raise release_refusal
     has_effect = preview is None or preview.rows_to_send or preview.changed_faculties or preview.moves
     if has_effect or parsed_file.answers_to_save:
         if mismatch and not assume_yes:  # a long preview has scrolled it away
@@ -194,13 +201,17 @@ def import_request_file(
     raise click.exceptions.Exit(exit_code or (REFUSED if parsed_file.skipped_rows else OK))
 
 
-def _end_dry_run(parsed_file: RequestImport, preview: ListPreview, output: str) -> NoReturn:
+def _end_dry_run(
+    parsed_file: RequestImport, preview: ListPreview, output: str, refusal: ImportRefused | None
+) -> NoReturn:
     """Exit with the status that the import would have. The preview has been printed, except as JSON."""
     report = ImportReport(parsed_file, preview, _SAY)
     if output == JSON:
         print_json_results(report, {}, is_dry_run=True)
+    if refusal is not None:
+        echo(f"warning: {refusal}", err=True)
     echo("DRY RUN: nothing was changed", err=True)
-    raise click.exceptions.Exit(REFUSED if _has_refused_rows(report) or parsed_file.skipped_rows else OK)
+    raise click.exceptions.Exit(REFUSED if refusal or _has_refused_rows(report) or parsed_file.skipped_rows else OK)
 
 
 def _read_request_file(
@@ -264,6 +275,7 @@ class _TerminalImport(ListImport):
     is_dry_run: bool
     progress_line: ProgressLine = field(default_factory=ProgressLine)
     is_in_foreground = True
+    release_limit_name = "--release-limit"
 
     def plan_if_possible(self) -> ListPreview | None:
         """Return the preview, or None if this machine has no log and no option needs one."""

@@ -35,6 +35,13 @@ class ImportParameters(Input):
     keep: Annotated[bool, Meta(description="Keep the requests of changed rows, and add new ones.")] = False
     whole_term: Annotated[bool, Meta(description="In a running term, include the days that are over.")] = False
     release_missing: Annotated[bool, Meta(description="Release the imported sections that the list lacks.")] = False
+    release_limit: Annotated[
+        str | None,
+        Meta(
+            description="A percentage, such as `25`. Refuse with 409 `LIMIT_REACHED` if at least 20 sections would be "
+            "released, and more than this share of the list's. A preview only sets `warning`."
+        ),
+    ] = None
     list_name: Annotated[Name | None, Meta(description="Keeps lists with the same sections apart.")] = msgspec.field(
         default=None, name="list"
     )
@@ -63,6 +70,7 @@ async def import_sections(call: Call, parameters: ImportParameters, body: Sectio
         keeps_existing=parameters.keep,
         whole_term=parameters.whole_term,
         releases_missing=parameters.release_missing,
+        release_limit=parameters.release_limit,
         list_name=parameters.list_name or "",
         file=body if isinstance(body, bytes) else None,
         faculty=parameters.faculty,
