@@ -73,7 +73,7 @@ class JobMetrics:
         ):
             gauge = GaugeMetricFamily(
                 metric,
-                f"{description} By name: backup, snapshot, mail, oidc, certificate or register.",
+                f"{description} By name: backup, import, snapshot, mail, oidc, certificate or register.",
                 labels=["name"],
             )
             for name, job in jobs.items():

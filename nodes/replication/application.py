@@ -31,6 +31,7 @@ from es.replication.clock_reading import ClockReading
 from es.replication.effects import SendAnswers
 from es.replication.fold import Fold
 from es.replication.replica import Replica
+from nodes.process.jobs import JobStatus
 from nodes.process.loop import Loop
 from nodes.replication.application_failures import OnFailure
 from nodes.transport.authorization import RolePermissions
@@ -96,6 +97,10 @@ class ApplicationFrontend:
 
     def status(self) -> Mapping[str, Any]:
         """Return additional fields for `/status`. Runs in another thread and must not modify anything."""
+        return {}
+
+    def background_jobs(self) -> Mapping[str, JobStatus]:
+        """Return the application's background jobs by name. Runs in another thread and must not modify anything."""
         return {}
 
     def ignored(self) -> Mapping[str, int]:

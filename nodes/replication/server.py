@@ -400,7 +400,11 @@ def run(config: ClusterConfig, name: str, application: Application, *, advice: s
         primary=server.status.is_active,
         backup=server.status.is_backup,
         documents=server.front.documents(),
-        jobs=lambda: {"backup": read_job_status(server_config.data / BACKUP_STATUS_FILE), "snapshot": snapshots.job},
+        jobs=lambda: {
+            "backup": read_job_status(server_config.data / BACKUP_STATUS_FILE),
+            "snapshot": snapshots.job,
+            **server.front.background_jobs(),
+        },
     )
     logger().info(
         "server started", requests=server_config.requests, head=log.head().seq, epoch=server.replica.node.epoch

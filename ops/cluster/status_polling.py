@@ -8,34 +8,17 @@ process responds at its address, `"foreign"` names that process. `aulario status
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from socket import create_connection
 from typing import Any
-from urllib.parse import urlsplit
 
 from nodes.config.cluster import ClusterConfig, ServiceConfig, http_address
-from nodes.process.host_names import FIRST_LOOKUP_S, address_of, is_lookup_pending
+from nodes.process.host_names import is_lookup_pending
+from nodes.replication.status_client import fetch_status as fetch_status
 
-STATUS_TIMEOUT_S = 1.0
-STATUS_BYTES_MAX = 1 << 20
 ASKING_AT_ONCE = 16
 LOOKUP_TURN_S = 0.02
 
 Plain = dict[str, Any]
-
-
-def fetch_status(url: str) -> Plain | None:
-    """Return the `/status` of one process, or None if it does not respond within a second."""
-    host, port = http_address(url)
-    if (address := address_of(host, FIRST_LOOKUP_S)) is None:
-        return None
-    try:  # importing http.client would take longer than all the requests together
-        with create_connection((address, port), STATUS_TIMEOUT_S) as connection, connection.makefile("rb") as answer:
-            connection.sendall(build_status_request(url))
-            return parse_status(answer.read(STATUS_BYTES_MAX))
-    except (OSError, ValueError):
-        return None
 
 
 def fetch_server_statuses(config: ClusterConfig) -> Iterator[Plain]:
@@ -60,19 +43,6 @@ def explain_no_response(servers: Iterable[Mapping[str, Any]]) -> str:
     """Return why a request to the primary got no result, given the statuses of the servers."""
     primary = find_primary_lacking_copies(list(servers))
     return (primary and primary["waits_for"]) or "no primary responded"
-
-
-def build_status_request(url: str) -> bytes:
-    return f"GET /status HTTP/1.0\r\nHost: {urlsplit(url).netloc}\r\n\r\n".encode()
-
-
-def parse_status(response: bytes) -> Plain | None:
-    """Return the JSON object in an HTTP response, or None if it has none."""
-    try:
-        status = json.loads(response.partition(b"\r\n\r\n")[2])
-    except ValueError:
-        return None
-    return status if isinstance(status, dict) else None
 
 
 def urls_by_process_name(config: ClusterConfig, *, with_standby: bool = False) -> dict[str, str]:

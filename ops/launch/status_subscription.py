@@ -7,7 +7,8 @@ from socket import create_connection, socket
 from typing import Final
 
 from nodes.config.cluster import http_address
-from ops.cluster.status_polling import STATUS_BYTES_MAX, Plain, build_status_request, parse_status
+from nodes.replication.status_client import STATUS_BYTES_MAX, build_status_request, parse_status
+from ops.cluster.status_polling import Plain
 
 POLL_INTERVAL_S: Final = 0.5
 CONNECT_TIMEOUT_S: Final = 0.1

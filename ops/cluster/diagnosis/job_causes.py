@@ -15,6 +15,7 @@ BACKUP_AGE_MAX_S: Final = 2 * DAY_S
 # The certificate has more specific warnings; see `find_certificate_problems`.
 _TEXTS_BY_JOB: Final = {
     "backup": ("backup_failed", "repeat_backup"),
+    "import": ("import_failed", "check_import"),
     "mail": ("mail_failed", "test_mail"),
     "oidc": ("oidc_failed", "check_oidc"),
     "snapshot": ("snapshot_failed", "check_snapshots"),

@@ -126,12 +126,17 @@ class Observations:
     def jobs(self) -> Iterator[tuple[str, str, Plain]]:
         """Yield the process, name and status of each background job."""
         machines_with_backup = set()
+        import_errors = set()
         for label, process in self.processes.items():
             for name, job in (process.get("jobs") or {}).items():
                 if name == "backup":  # all servers of a machine report the same one
                     if self.machine_of[label] in machines_with_backup:
                         continue
                     machines_with_backup.add(self.machine_of[label])
+                elif name == "import":  # the servers copy each other's statuses
+                    if job["last_error"] in import_errors:
+                        continue
+                    import_errors.add(job["last_error"])
                 yield label, name, job
 
     def group_by_machine(self, labels: Iterable[str]) -> dict[str, list[str]]:

@@ -12,6 +12,7 @@ from es.atomic_files import replace_file
 from es.durable_files import flush_directory
 from es.log.lmdb_log import DATA_FILE
 from nodes.config.cluster import CHAT, ClusterConfig
+from nodes.rooms.import_status.file import list_import_status_files
 from ops.cluster.grants.files import GrantFiles
 from ops.cluster.grants.model import FEED
 from ops.cluster.sign_in_codes import web_directory
@@ -27,7 +28,8 @@ def audit_trail_path(directory: Path) -> Path:
 def list_unsearchable_files(config: ClusterConfig, directory: Path) -> list[Path]:
     """Return the files that may hold anything in any encoding, and that a cluster can do without."""
     paths = [web_directory(directory) / "lists", *log_directory(directory).glob("*"), running_config_path(directory)]
-    paths += [server.data / "quarantine" for server in config.servers]
+    for server in config.servers:
+        paths += [server.data / "quarantine", *list_import_status_files(server.data)]
     return [path for path in paths if path.exists()]
 
 

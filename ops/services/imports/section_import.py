@@ -33,6 +33,7 @@ from ops.services.imports.release_limit import parse_release_limit
 from ops.services.imports.room_division import read_booked_sections
 from ops.services.imports.section_list_parser import ParsedList, Section, cell_text, named_room_ids, parse_section_list
 from ops.services.imports.section_results import ImportResult, build_import_result
+from ops.services.imports.status_recording import ImportRecorder
 from ops.services.imports.term_for_import import stored_receipts
 from ops.services.plans import Actor
 from ops.text.import_plans import unrelated_list_warning
@@ -100,6 +101,23 @@ def import_sections(
     `get_actor` is called again after each plan, because roles may be revoked in the meantime. Raises Forbidden,
     InvalidInput or ImportRefused; after another OperationError, the same call continues the import.
     """
+    is_recorded = sender is not None and sections.releases_missing
+    recorder = ImportRecorder(
+        config, get_actor(), sections.term, sections.list_name, sections.faculty, is_enabled=is_recorded
+    )
+    with recorder.recording():
+        return _plan_and_send(log, config, get_actor, sections, sender, on_send, recorder)
+
+
+def _plan_and_send(
+    log: ImportLog,
+    config: ClusterConfig,
+    get_actor: Callable[[], Actor],
+    sections: SectionsToImport,
+    sender: Sender | None,
+    on_send: Callable[[int], None],
+    recorder: ImportRecorder,
+) -> ImportResult:
     reader = log.query(partial(ListReader.for_term, config=config, term=sections.term, list_name=sections.list_name))
     is_file = sections.file is not None
     if is_file:
@@ -138,6 +156,7 @@ def import_sections(
         release_limit=_parse_release_limit(sections),
         check_permission=check_permission,
     )
+    recorder.follow(job)
     preview = job.plan()
     if is_file:
         parsed_list = parsed_list._replace(parsed_file=job.parsed_file)

@@ -14,6 +14,7 @@ from typing import Any, Final, NoReturn
 
 import click
 
+from nodes.config.cluster import ClusterConfig
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.interrupts import interrupt_on_signals
 from nodes.rooms.principals import OPERATOR
@@ -71,6 +72,7 @@ from ops.services.imports.list_import import ListImport, find_file_error, with_l
 from ops.services.imports.list_reader import ListReader, ReadOptions
 from ops.services.imports.log_access import LocalImportLog
 from ops.services.imports.preview_mismatches import MismatchCause
+from ops.services.imports.status_recording import ImportRecorder
 from ops.services.imports.term_for_import import (
     stored_receipts,
 )
@@ -116,6 +118,30 @@ def import_request_file(
         raise click.UsageError("--keep-columns needs --columns")
     gc.set_threshold(YOUNG_OBJECTS_MAX)
     config = current_configuration(cluster, local_log(cluster))
+    recorder = ImportRecorder(
+        config,
+        Actor.with_key(OPERATOR),
+        config.current_term if term is None else term,
+        options.list_name or "",
+        faculty_id,
+        is_enabled=options.yes and options.release_missing and not options.is_dry_run,
+    )
+    with recorder.recording():
+        exit_code = _preview_and_send(file, cluster, config, term, faculty_id, options, output, recorder)
+    raise click.exceptions.Exit(exit_code)
+
+
+def _preview_and_send(
+    file: Path,
+    cluster: ClusterOptions,
+    config: ClusterConfig,
+    term: str | None,
+    faculty_id: int | None,
+    options: FileOptions,
+    output: str,
+    recorder: ImportRecorder,
+) -> int:
+    """Return the exit status."""
     assume_yes = options.yes
     is_default_term = term is None
     term = config.current_term if term is None else term
@@ -141,6 +167,7 @@ def import_request_file(
         skips_confirmation=assume_yes,
         is_dry_run=options.is_dry_run,
     )
+    recorder.follow(job)
     preview = job.plan_if_possible() if parsed_file.requests and not parsed_file.problems else None
     parsed_file = job.parsed_file
     if (refusal := job.term_refusal) is not None:
@@ -198,7 +225,7 @@ def import_request_file(
     if parsed_file.skipped_rows:
         rows = format_count(len(parsed_file.skipped_rows), "row")
         echo(f"{rows} left out: correct the file and send it again; no row is booked twice", err=True)
-    raise click.exceptions.Exit(exit_code or (REFUSED if parsed_file.skipped_rows else OK))
+    return exit_code or (REFUSED if parsed_file.skipped_rows else OK)
 
 
 def _end_dry_run(

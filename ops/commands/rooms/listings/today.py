@@ -14,6 +14,7 @@ import click
 from nodes.rooms.configured_machine import configured_calendars
 from ops.commands.log.options import at_option, log_options
 from ops.commands.log.queries import listed_history
+from ops.commands.rooms.listings.import_status import print_import_lines
 from ops.commands.rooms.options.default_term import default_term, find_config_for_log
 from ops.commands.terminal.options import NAME
 from ops.commands.terminal.output import output_option, print_rows, print_table
@@ -119,6 +120,8 @@ def today(
             _print_pending_decisions(rows, limit, translate)
             if not overview.has_requests and not overview.is_closed:
                 click.echo("The term has no requests yet. Import them with: aulario import FILE")
+        if at is None:
+            print_import_lines(cluster, history, term, faculty_id)
 
 
 def _print_heading(overview: Overview, output: str, translate: Translations) -> None:

@@ -15,6 +15,7 @@ from starlette.responses import RedirectResponse, Response
 
 from nodes.config.cluster import ClusterConfig
 from ops.config import time_zone
+from ops.services.imports.status_lines import list_import_lines
 from ops.services.terms.name_conflicts import room_name_warnings
 from ops.text.dates import date_in_words
 from ops.text.today import term_position_in_words
@@ -131,6 +132,7 @@ def build_routes(
             **room_batch_context(request, history, overviews),
             tour_links=tour_links(directory, person, overview),
             tour_list_url=LIST_PATH,
+            import_lines=list_import_lines(config, history, translate, faculty_ids),
         )
 
     async def redirect_to_day_grid(request: Request) -> Response:

@@ -21,6 +21,8 @@ from es.log.lmdb_log import LmdbLog
 from es.log.signed_checkpoint import checkpoint_at, sign
 from nodes.keys.signing_keys import SigningKeys
 from nodes.replication.signed_checkpoints import files as checkpoint_files
+from nodes.rooms.import_status.file import RunningImport
+from nodes.rooms.import_status.model import ImportStatus
 from nodes.rooms.principals import REQUESTER
 from ops.cluster.grants.files import GrantFiles
 from ops.cluster.grants.model import FEED, LINK, AccessGrant
@@ -71,6 +73,7 @@ def write_other_files(directory):
     for name in ("logs/web.log", "web/lists/0", "server-a/quarantine/0", "server-b/snapshots/state"):
         (directory / name).parent.mkdir(parents=True, exist_ok=True)
         (directory / name).write_text(ANA)
+    RunningImport(directory / "server-b").finish(ImportStatus("T", list_name=ANA, sender=""))
     (directory / "web/acts.jsonl").write_text("".join(f"{json.dumps(action)}\n" for action in ACTIONS))
     queue, grants = RetryQueue(directory / "web/mail-a"), GrantFiles(directory)
     queue.add(OutgoingMessage(1, ("c", 1, 2, f"owner:{ANA}"), Draft(ANA, "Approved", "")))

@@ -1,0 +1,34 @@
+"""Internal: summarize the statuses of all lists as the background job `import`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Final
+
+from nodes.process.jobs import JobStatus
+from nodes.rooms.import_status.model import ImportStatus, Outcome
+
+_CAUSES: Final = {
+    Outcome.OVER_LIMIT: "it would release {released} of {total} sections",
+    Outcome.UNREADABLE: "its list could not be read",
+    Outcome.REFUSED: "it was refused",
+    Outcome.UNFINISHED: "it did not finish",
+}
+
+
+def summarize_imports(statuses: Sequence[ImportStatus], is_term_ongoing: Callable[[str], bool]) -> JobStatus:
+    """Return the job's status, given those of the lists, oldest first. A failure counts until its term ends."""
+    failures = [status for status in statuses if status.has_failed and is_term_ongoing(status.term)]
+    return JobStatus(
+        failing=bool(failures),
+        last_success_s=max((status.last_success_s for status in statuses), default=0) or None,
+        last_error_s=max((status.last_error_s for status in statuses), default=0) or None,
+        last_error=_describe_failures(failures) if failures else None,
+    )
+
+
+def _describe_failures(failures: Sequence[ImportStatus]) -> str:
+    *earlier, latest = failures
+    cause = _CAUSES[latest.outcome].format(released=latest.released, total=latest.total)
+    others = f", and {len(earlier)} more failed" if earlier else ""
+    return f"{cause} (term {latest.term}){others}"

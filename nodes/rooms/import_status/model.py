@@ -1,0 +1,87 @@
+"""Internal: the outcome of a list's latest unattended import, and which earlier outcomes it replaces."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from enum import StrEnum
+from operator import attrgetter
+from typing import Annotated, Final
+
+import msgspec
+
+STATUSES_MAX: Final = 20
+
+_FAILURE_PRIORITY_S: Final = 7 * 24 * 3600
+"""A failure outlasts the successes of this period, so that other lists cannot push it out before anyone sees it."""
+
+_Timestamp = Annotated[float, msgspec.Meta(ge=0, le=2**37)]
+"""Seconds since the Unix epoch. The bound keeps a damaged value within the range of `datetime`."""
+
+
+class Outcome(StrEnum):
+    IMPORTED = "imported"
+    OVER_LIMIT = "over_limit"
+    UNREADABLE = "unreadable"
+    REFUSED = "refused"
+    UNFINISHED = "unfinished"
+
+
+class ImportStatus(msgspec.Struct, frozen=True):
+    """How an import ended. It holds no text of a row.
+
+    - `sender`: a digest of the name of the key or token
+    - `faculty_ids`: the list's faculties; empty if they are unknown, because its file could not be read
+    - `time_s`: when it ended or, if it was killed, when it last wrote its status
+    - `released`, `total`: for OVER_LIMIT, how many of the list's bookings it would have released
+    - `problems`: for IMPORTED, the number of rows that were not applied and that only its output shows
+    - `last_success_s`, `last_error_s`: of this import and those that it replaces, or 0
+    """
+
+    term: str
+    list_name: str
+    sender: str
+    faculty_ids: tuple[int, ...] = ()
+    outcome: Outcome = Outcome.UNFINISHED
+    time_s: _Timestamp = 0
+    released: int = 0
+    total: int = 0
+    problems: int = 0
+    last_success_s: _Timestamp = 0
+    last_error_s: _Timestamp = 0
+
+    @property
+    def has_failed(self) -> bool:
+        return self.outcome != Outcome.IMPORTED
+
+    @property
+    def key(self) -> tuple[str, str, str]:
+        return self.term, self.list_name, self.sender
+
+    def replaces(self, earlier: ImportStatus) -> bool:
+        # One sender may import each faculty's list under the same name, and one's success must not hide a refusal.
+        has_common_faculty = not earlier.faculty_ids or not set(earlier.faculty_ids).isdisjoint(self.faculty_ids)
+        return self.key == earlier.key and has_common_faculty
+
+
+def latest_statuses(statuses: Iterable[ImportStatus]) -> list[ImportStatus]:
+    """Return the latest status of each list, oldest first, and at most STATUSES_MAX."""
+    latest: list[ImportStatus] = []
+    for status in sorted(statuses, key=attrgetter("time_s")):
+        replaced = [earlier for earlier in latest if status.replaces(earlier)]
+        latest = [earlier for earlier in latest if not status.replaces(earlier)]
+        latest.append(_with_last_times(status, replaced))
+    kept = sorted(latest, key=_retention_rank)[-STATUSES_MAX:]
+    return [status for status in latest if status in kept]
+
+
+def _with_last_times(status: ImportStatus, replaced: Iterable[ImportStatus]) -> ImportStatus:
+    last_success_s = status.last_success_s if status.has_failed else status.time_s
+    last_error_s = status.time_s if status.has_failed else status.last_error_s
+    for earlier in replaced:
+        last_success_s = max(last_success_s, earlier.last_success_s)
+        last_error_s = max(last_error_s, earlier.last_error_s)
+    return msgspec.structs.replace(status, last_success_s=last_success_s, last_error_s=last_error_s)
+
+
+def _retention_rank(status: ImportStatus) -> float:
+    return status.time_s + (_FAILURE_PRIORITY_S if status.has_failed else 0)

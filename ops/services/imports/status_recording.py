@@ -1,0 +1,128 @@
+"""Internal: record how an unattended import ends, for *Today*, `aulario status` and the alerts."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager, suppress
+from hashlib import sha256
+
+from msgspec.structs import replace
+
+from nodes.config import today
+from nodes.config.cluster import ClusterConfig
+from nodes.rooms.import_status.file import RunningImport, read_import_statuses
+from nodes.rooms.import_status.model import ImportStatus, Outcome
+from ops.errors import REFUSED, USAGE, classify_error
+from ops.lists.requests import RequestImport
+from ops.services.errors import Forbidden
+from ops.services.imports.errors import ReleaseLimitReached
+from ops.services.imports.list_import import ListImport, find_file_error
+from ops.services.imports.permissions import requestable_faculties
+from ops.services.plans import Actor
+from projections.rooms.commands import INVALID
+from projections.rooms.planning.preview_results import ListPreview, PreviewRow
+
+
+class ImportRecorder:
+    """Records one import in the directories of this machine's servers. A failure to write never fails the import.
+
+    Run the import within `recording`, and call `follow` once its list has been read. Unless `is_enabled`, they do
+    nothing.
+    """
+
+    def __init__(
+        self,
+        config: ClusterConfig,
+        actor: Actor,
+        term: str,
+        list_name: str,
+        faculty_id: int | None,
+        *,
+        is_enabled: bool,
+    ) -> None:
+        directories = [server.data for server in config.servers] if is_enabled else []
+        self._entries = [RunningImport(data) for data in directories]
+        self._job: ListImport | None = None
+        # The servers publish the status without authentication, and a token may be named after a person.
+        status = ImportStatus(term, list_name, sha256(actor.name.encode()).hexdigest()[:16])
+        # The list may turn out to be unreadable. Its faculties are then the given one, if the sender acts for it, or
+        # those of the sender's only list with this name.
+        earlier = [each for each in read_import_statuses(*directories) if each.key == status.key]
+        if faculty_id is not None and faculty_id in requestable_faculties(config, actor):
+            status = replace(status, faculty_ids=(faculty_id,))
+        elif len(earlier) == 1:
+            status = replace(status, faculty_ids=earlier[0].faculty_ids)
+        self._status = status
+
+    @contextmanager
+    def recording(self) -> Iterator[None]:
+        self._store_running()
+        final_status = self._status
+        try:
+            yield
+            final_status = self._status_after_return()
+        except BaseException as error:
+            final_status = self._status_after_error(error)
+            raise
+        finally:
+            for entry in self._entries:
+                with suppress(OSError):
+                    entry.finish(_stamped(final_status))
+
+    def follow(self, job: ListImport) -> None:
+        self._job = job
+        faculty_ids = tuple(sorted(set(_listed_faculties(job.parsed_file))))
+        if faculty_ids and faculty_ids != self._status.faculty_ids:
+            self._status = replace(self._status, faculty_ids=faculty_ids)
+            self._store_running()
+
+    def _store_running(self) -> None:
+        for entry in self._entries:
+            with suppress(OSError):
+                entry.update(_stamped(self._status))
+
+    def _status_after_return(self) -> ImportStatus:
+        job = self._job
+        if job is None or job.submission is None:
+            return replace(self._status, outcome=Outcome.REFUSED)
+        if not job.submission.is_complete:
+            return self._status
+        problems = count_problems_without_question(job.parsed_file, job.submission.preview)
+        return replace(self._status, outcome=Outcome.IMPORTED, problems=problems)
+
+    def _status_after_error(self, error: BaseException) -> ImportStatus:
+        if isinstance(error, ReleaseLimitReached):
+            return replace(self._status, outcome=Outcome.OVER_LIMIT, released=error.released, total=error.total)
+        known_error = classify_error(error) if isinstance(error, Exception) else None
+        if known_error is None or known_error[1] not in (REFUSED, USAGE):
+            return self._status
+        job = self._job
+        if job is None:
+            is_unreadable = not isinstance(error, Forbidden)
+        else:
+            is_unreadable = bool(find_file_error(job.parsed_file, is_unattended=True) or job.whole_week_error)
+        return replace(self._status, outcome=Outcome.UNREADABLE if is_unreadable else Outcome.REFUSED)
+
+
+def count_problems_without_question(parsed_file: RequestImport, preview: ListPreview) -> int:
+    """Count the rows that were not applied, and have no booking to hold a question. *Today* lists denials itself."""
+    return len(parsed_file.skipped_rows) + sum(_is_problem(row) and not _has_question(row) for row in preview.rows)
+
+
+def _is_problem(row: PreviewRow) -> bool:
+    return row.conflict is not None or row.is_refused or row.result.status == INVALID
+
+
+def _has_question(row: PreviewRow) -> bool:
+    return any(allocation.rooms for allocation in row.former)
+
+
+def _listed_faculties(parsed_file: RequestImport) -> Iterable[int]:
+    for request in parsed_file.requests:
+        yield request.faculty_id
+        yield from dict(request.members)
+    yield from (row.faculty_id for row in parsed_file.skipped_rows if row.faculty_id is not None)
+
+
+def _stamped(status: ImportStatus) -> ImportStatus:
+    return replace(status, time_s=today.wall_clock_us() / 1_000_000)
