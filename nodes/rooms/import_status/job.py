@@ -6,13 +6,13 @@ from collections.abc import Callable, Sequence
 from typing import Final
 
 from nodes.process.jobs import JobStatus
-from nodes.rooms.import_status.model import ImportStatus, Outcome
+from nodes.rooms.import_status.model import ImportOutcome, ImportStatus
 
 _CAUSES: Final = {
-    Outcome.OVER_LIMIT: "it would release {released} of {total} sections",
-    Outcome.UNREADABLE: "its list could not be read",
-    Outcome.REFUSED: "it was refused",
-    Outcome.UNFINISHED: "it did not finish",
+    ImportOutcome.OVER_LIMIT: "it would release {released} of {total} sections",
+    ImportOutcome.UNREADABLE: "its list could not be read",
+    ImportOutcome.REFUSED: "it was refused",
+    ImportOutcome.UNFINISHED: "it did not finish",
 }
 
 

@@ -18,7 +18,7 @@ _Timestamp = Annotated[float, msgspec.Meta(ge=0, le=2**37)]
 """Seconds since the Unix epoch. The bound keeps a damaged value within the range of `datetime`."""
 
 
-class Outcome(StrEnum):
+class ImportOutcome(StrEnum):
     IMPORTED = "imported"
     OVER_LIMIT = "over_limit"
     UNREADABLE = "unreadable"
@@ -41,7 +41,7 @@ class ImportStatus(msgspec.Struct, frozen=True):
     list_name: str
     sender: str
     faculty_ids: tuple[int, ...] = ()
-    outcome: Outcome = Outcome.UNFINISHED
+    outcome: ImportOutcome = ImportOutcome.UNFINISHED
     time_s: _Timestamp = 0
     released: int = 0
     total: int = 0
@@ -51,7 +51,7 @@ class ImportStatus(msgspec.Struct, frozen=True):
 
     @property
     def has_failed(self) -> bool:
-        return self.outcome != Outcome.IMPORTED
+        return self.outcome != ImportOutcome.IMPORTED
 
     @property
     def key(self) -> tuple[str, str, str]:

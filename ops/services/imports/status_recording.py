@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from nodes.config import today
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.import_status.file import RunningImport, read_import_statuses
-from nodes.rooms.import_status.model import ImportStatus, Outcome
+from nodes.rooms.import_status.model import ImportOutcome, ImportStatus
 from ops.errors import REFUSED, USAGE, classify_error
 from ops.lists.requests import RequestImport
 from ops.services.errors import Forbidden
@@ -84,15 +84,15 @@ class ImportRecorder:
     def _status_after_return(self) -> ImportStatus:
         job = self._job
         if job is None or job.submission is None:
-            return replace(self._status, outcome=Outcome.REFUSED)
+            return replace(self._status, outcome=ImportOutcome.REFUSED)
         if not job.submission.is_complete:
             return self._status
         problems = count_problems_without_question(job.parsed_file, job.submission.preview)
-        return replace(self._status, outcome=Outcome.IMPORTED, problems=problems)
+        return replace(self._status, outcome=ImportOutcome.IMPORTED, problems=problems)
 
     def _status_after_error(self, error: BaseException) -> ImportStatus:
         if isinstance(error, ReleaseLimitReached):
-            return replace(self._status, outcome=Outcome.OVER_LIMIT, released=error.released, total=error.total)
+            return replace(self._status, outcome=ImportOutcome.OVER_LIMIT, released=error.released, total=error.total)
         known_error = classify_error(error) if isinstance(error, Exception) else None
         if known_error is None or known_error[1] not in (REFUSED, USAGE):
             return self._status
@@ -101,7 +101,7 @@ class ImportRecorder:
             is_unreadable = not isinstance(error, Forbidden)
         else:
             is_unreadable = bool(find_file_error(job.parsed_file, is_unattended=True) or job.whole_week_error)
-        return replace(self._status, outcome=Outcome.UNREADABLE if is_unreadable else Outcome.REFUSED)
+        return replace(self._status, outcome=ImportOutcome.UNREADABLE if is_unreadable else ImportOutcome.REFUSED)
 
 
 def count_problems_without_question(parsed_file: RequestImport, preview: ListPreview) -> int:
