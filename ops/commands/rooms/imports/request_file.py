@@ -14,6 +14,7 @@ from typing import Any, Final, NoReturn
 
 import click
 
+from nodes.config.cluster import ClusterConfig
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.interrupts import interrupt_on_signals
 from nodes.rooms.principals import OPERATOR
@@ -63,7 +64,7 @@ from ops.services.imports.bulk_submit import (
     BulkSubmission,
     current_rooms,
 )
-from ops.services.imports.errors import FacultyUnreachable, ImportInterrupted
+from ops.services.imports.errors import FacultyUnreachable, ImportInterrupted, ImportRefused
 from ops.services.imports.import_preview import (
     YOUNG_OBJECTS_MAX,
     PlanningProgress,
@@ -73,6 +74,7 @@ from ops.services.imports.list_import import ListImport, with_list_choices
 from ops.services.imports.list_reader import ListReader, ReadOptions
 from ops.services.imports.log_access import LocalImportLog
 from ops.services.imports.preview_mismatches import MismatchCause
+from ops.services.imports.status_recording import ImportRecorder
 from ops.services.imports.term_for_import import (
     stored_receipts,
 )
@@ -119,6 +121,30 @@ def import_request_file(
     gc.set_threshold(YOUNG_OBJECTS_MAX)
     config = current_configuration(cluster, local_log(cluster))
     require_current_faculty(faculty_id, config)
+    recorder = ImportRecorder(
+        config,
+        Actor.with_key(OPERATOR),
+        config.current_term if term is None else term,
+        options.list_name or "",
+        faculty_id,
+        is_enabled=options.yes and options.release_missing and not options.is_dry_run,
+    )
+    with recorder.recording():
+        exit_code = _preview_and_send(file, cluster, config, term, faculty_id, options, output, recorder)
+    raise click.exceptions.Exit(exit_code)
+
+
+def _preview_and_send(
+    file: Path,
+    cluster: ClusterOptions,
+    config: ClusterConfig,
+    term: str | None,
+    faculty_id: int | None,
+    options: FileOptions,
+    output: str,
+    recorder: ImportRecorder,
+) -> int:
+    """Return the exit status."""
     assume_yes = options.yes
     is_default_term = term is None
     term = config.current_term if term is None else term
@@ -144,9 +170,11 @@ def import_request_file(
         _build_import_options(options),
         options.whole_term,
         bypasses_faculties=sender.caller.operator is not None,
+        release_limit=options.release_limit,
         skips_confirmation=assume_yes,
         is_dry_run=options.is_dry_run,
     )
+    recorder.follow(job)
     preview = job.plan_if_possible() if parsed_file.requests and not parsed_file.problems else None
     error = find_import_error(job, is_unattended=assume_yes, is_default_term=is_default_term)
     parsed_file = without_notes_in(job.parsed_file, error)
@@ -172,12 +200,16 @@ def import_request_file(
     print_answer_notes(parsed_file)
     new_faculties.print_offer()
     # This comes last, because a long preview would scroll it away before the user confirms.
-    if preview is not None and (mismatch := unrelated_list_warning(preview, term, _SAY)):
+    has_limit = options.release_limit is not None
+    if preview is not None and (mismatch := unrelated_list_warning(preview, term, _SAY, has_release_limit=has_limit)):
         echo(f"warning: {printable_text(mismatch)}", err=True)
     if error:
         raise OperationError(f"{file}: {printable_text(error)}", REFUSED)
+    release_refusal = None if preview is None else job.find_release_refusal(preview)
     if options.is_dry_run and preview is not None:
-        _end_dry_run(parsed_file, preview, output)
+        _end_dry_run(parsed_file, preview, output, release_refusal)
+    if release_refusal is not None:
+        raise release_refusal
     has_effect = preview is None or preview.rows_to_send or preview.changed_faculties or preview.moves
     if has_effect or parsed_file.answers_to_save:
         description = _describe_what_will_be_sent(parsed_file, preview, term)
@@ -192,16 +224,20 @@ def import_request_file(
     if parsed_file.skipped_rows:
         rows = format_count(len(parsed_file.skipped_rows), "row")
         echo(f"{rows} left out: correct the file and send it again; no row is booked twice", err=True)
-    raise click.exceptions.Exit(exit_code or (REFUSED if parsed_file.skipped_rows else OK))
+    return exit_code or (REFUSED if parsed_file.skipped_rows else OK)
 
 
-def _end_dry_run(parsed_file: RequestImport, preview: ListPreview, output: str) -> NoReturn:
+def _end_dry_run(
+    parsed_file: RequestImport, preview: ListPreview, output: str, refusal: ImportRefused | None
+) -> NoReturn:
     """Exit with the status that the import would have. The preview has been printed, except as JSON."""
     report = ImportReport(parsed_file, preview, _SAY)
     if output == JSON:
         print_json_results(report, {}, is_dry_run=True)
+    if refusal is not None:
+        echo(f"warning: {refusal}", err=True)
     echo("DRY RUN: nothing was changed", err=True)
-    raise click.exceptions.Exit(REFUSED if _has_refused_rows(report) or parsed_file.skipped_rows else OK)
+    raise click.exceptions.Exit(REFUSED if refusal or _has_refused_rows(report) or parsed_file.skipped_rows else OK)
 
 
 def _read_request_file(
@@ -267,6 +303,7 @@ class _TerminalImport(ListImport):
     is_dry_run: bool
     progress_line: ProgressLine = field(default_factory=ProgressLine)
     is_in_foreground = True
+    release_limit_name = "--release-limit"
 
     def plan_if_possible(self) -> ListPreview | None:
         """Return the preview, or None if this machine has no log and no option needs one."""

@@ -153,7 +153,7 @@ def test_regrouped_section_keeps_the_edit_of_its_mondays(office, regrouping, edi
     EDITS[edit](office)
     before = [each for each in timetable(office) if each[0].weekday() != 2]
     changes = send(office, new)
-    if regrouping == "cross_listed" and not edit == "enrollment":  # the other meetings have both sections' students
+    if regrouping == "cross_listed" and edit != "enrollment":  # the other meetings have both sections' students
         before = [(*each[:-1], max(each[-1], 25)) for each in before]
     assert [each for each in timetable(office) if each[0].weekday() != 2] == before
     is_conflict = (regrouping, edit) == ("divided", "room")  # the list has moved the Wednesdays too
