@@ -12,8 +12,7 @@ from tests.laws.course_list import MIXED, RANGE, SINGLE_DATES, WEEKDAYS, section
 from tests.laws.timetable import EXAM, week_of
 from tests.laws.use_cases import UseCases
 
-FIXED_SEEDS = (*range(15), *range(16, 101))
-"""Seed 15 meets the fault in `saved/unfixed/transfer-to-a-new-room-drops-a-move-by-hand.jsonl`."""
+FIXED_SEEDS = range(100)
 COURSES, PEOPLE = ("Art", "Biology", "Civics", "Drama", "Ethics", "French"), ("ana", "bo", "cy")
 HOURS = ("Mo 8-10", "Mo 8-10", "Mo 9-11", "Mo 10-12", "We 8-10", "Mo We 8-10", "Mo We 8-11", "Fr 10-12")
 OPTIONAL_COLUMNS = ("CRN", "Weeks", "Room", "accounts", "Instructor", "Needs", "Labs", "Status", "Taught with")

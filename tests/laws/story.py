@@ -8,6 +8,7 @@ from datetime import datetime
 from functools import cached_property
 from typing import NamedTuple
 
+from projections.rooms.queries.undo import changes_only_questions
 from tests.laws.campus import TERM, Campus
 from tests.laws.course_list import CourseList, times_in_breaks, times_of_row
 from tests.laws.edits import Edits, read_facts
@@ -209,7 +210,10 @@ class Change:
             self.after_crash = read_timetable(campus.history)
         with recording_stops() as self.stops:
             self.outcome = self.action.run()
-        self.events = [entry.type for batch in campus.driver.batches[self._batch_count :] for entry in batch.entries]
+        entries = [entry for batch in campus.driver.batches[self._batch_count :] for entry in batch.entries]
+        # An import's questions change no booking, and no undo counts them.
+        numbered = enumerate(entries, self.first_seq)
+        self.events = [entry.type for seq, entry in numbered if not changes_only_questions(campus.history, seq)]
         self.after = read_timetable(campus.history) if self.events else self.before
         self.differences = differences(self.before, self.after)
 

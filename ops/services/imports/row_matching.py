@@ -190,7 +190,7 @@ class TermRequests:
             return None if booking is None else BookedRow(row, booking, Agreement.UNCHANGED)
         # The request that the import would send succeeds the row's denial, if it has one.
         origin = Origin.from_stored(comparison.request.requirements.origin)
-        if origin is not None and origin.replaces:
+        if origin is not None and origin.replaces and not origin.is_unfinished:
             return BookedRow(row, self._bookings_by_seq[origin.replaces[0]], agreement)
         return None
 

@@ -49,7 +49,7 @@ def amend_request(
     attempt = sender.attempt(options["reason"], options["transaction_id"], options["read_seq"])
     print_notes(outside_account_notes(cluster.load_configuration(), change.fields.accounts or ()))
     history = local_log(cluster).current()
-    require_known_faculty(options["faculty_id"], cluster, history)
+    require_known_faculty(options["faculty_id"], cluster, history, REFUSED)
     booking = _find_confirmed_booking(
         history, typed_id, options["faculty_id"], options["term"], restores=change.restore
     )

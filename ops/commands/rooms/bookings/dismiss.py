@@ -72,7 +72,7 @@ def dismiss(
     config = cluster.load_configuration()
     require_valid_name("--reason", reason)
     history = local_log(cluster).current()
-    require_known_faculty(faculty_id, cluster, history)
+    require_known_faculty(faculty_id, cluster, history, REFUSED)
     denials = _matching_denials(history, request, faculty_id)
     if not denials:
         problem = f"no denied request {printable_text(request)} awaits a decision"

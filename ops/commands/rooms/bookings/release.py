@@ -103,7 +103,7 @@ def release(
         if is_abbreviated:  # a client may have chosen a short id
             echo(f"note: cannot read a log on this machine, so {transaction} is taken as the complete id", err=True)
     else:  # without a log, only the primary knows the former faculties
-        require_known_faculty(faculty_id, cluster, history)
+        require_known_faculty(faculty_id, cluster, history, REFUSED)
     transaction_id = expand_abbreviated_id(transaction, history.transaction_ids(faculty_id))
     bookings = history.bookings_with_id(transaction_id, faculty_id)
     # Only a retry, which states its position, may find the booking released by its first attempt.

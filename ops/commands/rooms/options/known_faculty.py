@@ -6,20 +6,22 @@ from typing import TYPE_CHECKING
 
 from nodes.config.cluster import ClusterConfig, ConfigError
 from ops.config.cluster_options import ClusterOptions
-from ops.errors import USAGE, OperationError
+from ops.errors import USAGE, ErrorKind, OperationError
 from ops.services.logged_settings import current_configuration
 
 if TYPE_CHECKING:
     from projections.rooms.history.store import RequestHistory
 
 
-def require_current_faculty(faculty_id: int | None, config: ClusterConfig) -> None:
+def require_current_faculty(faculty_id: int | None, config: ClusterConfig, kind: ErrorKind = USAGE) -> None:
     """Raise OperationError unless the cluster has this faculty now. None stands for an omitted option."""
     if faculty_id is not None and faculty_id not in config.faculty_names():
-        raise OperationError(config.describe_unknown_faculty(faculty_id), USAGE)
+        raise OperationError(config.describe_unknown_faculty(faculty_id), kind)
 
 
-def require_known_faculty(faculty_id: int | None, cluster: ClusterOptions, history: RequestHistory) -> None:
+def require_known_faculty(
+    faculty_id: int | None, cluster: ClusterOptions, history: RequestHistory, kind: ErrorKind = USAGE
+) -> None:
     """Like `require_current_faculty`, but also accept a former faculty that has requests in the log."""
     if faculty_id is None or faculty_id in history.faculties:
         return
@@ -27,4 +29,4 @@ def require_known_faculty(faculty_id: int | None, cluster: ClusterOptions, histo
         config = current_configuration(cluster)
     except (ConfigError, OperationError, PermissionError):
         return  # a copy of a log does not list the faculties that have made no request
-    require_current_faculty(faculty_id, config)
+    require_current_faculty(faculty_id, config, kind)

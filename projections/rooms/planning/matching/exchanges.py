@@ -92,7 +92,10 @@ class ExchangeFinder:
         for booking in active:
             fields = self._comparer.inheritance.other_edited_fields(booking)
             heirs = [row for row in group if booking in self._replaced[row]]
-            if len(heirs) > 1 and self._comparer.inheritance.has_room_chosen_for_some_meetings(booking):
+            is_class_split = len({row.names for row in heirs}) > 1
+            # It has more rooms than it needs at once if only some meetings were moved. Each section would need them.
+            has_further_room = len(booking.rooms(self._term, self._since)) > sum(booking.room_counts)
+            if is_class_split and booking.is_moved_by_hand and has_further_room:
                 fields.add(ROOM)
             if fields:
                 conflict = Conflict.CORRECTED

@@ -11,7 +11,6 @@ from collections.abc import Sequence
 
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.effects import BookingState
-from projections.rooms.domain.enrollments import meetings_by_enrollment
 from projections.rooms.domain.instructors import taught_meetings
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import Requirements
@@ -58,20 +57,6 @@ class EditInheritance:
         sources = self._history.room_sources.get(booking.outcome.seq, RoomSources())
         chosen = self._term.catalog.names(tuple(sources.by_hand))
         return self._coming_rooms(booking).intersection(chosen) - {booking.origin.room}
-
-    def has_room_chosen_for_some_meetings(self, booking: TermBooking) -> bool:
-        """A room that follows from a meeting's new time or enrollment does not count, because nobody chose it."""
-        calendar = self._term.calendar
-        if not booking.is_moved_by_hand:
-            return False
-        rooms = booking.rooms(self._term, self._since)
-        if calendar is not None:
-            fit = booking.outcome.fit
-            listed = self._merger.meetings(booking.origin.times, booking)
-            rooms = booking.rooms_during(
-                self._term, meetings_by_enrollment(fit, listed, calendar).get(fit.seats, listed)
-            )
-        return len(rooms) > sum(booking.room_counts) and not self.chosen_rooms(booking).isdisjoint(rooms)
 
     def has_left_named_room(self, booking: TermBooking) -> bool:
         """Return whether a booking was moved by hand, and has no coming meeting in the room that its row named."""

@@ -385,7 +385,11 @@ class BookingChanges:
                 move = self._moves[index]
                 # A newly named room may also be free for the meetings that have none, or a substitute.
                 if self._books_around_dates and move.amendment.origin:
-                    self._move_where_free(index, move._replace(amendment=Amendment(*move.request.key)))
+                    # The old room is gone now. Without `only_from`, meetings that were moved by hand would follow.
+                    only_from = move.only_from and move.room
+                    self._move_where_free(
+                        index, NamedRoomMove(move.request, move.room, Amendment(*move.request.key), only_from)
+                    )
                 self._finish_move(index)
 
     def _finish_move(self, index: int) -> None:

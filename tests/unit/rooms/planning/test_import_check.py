@@ -7,6 +7,7 @@ from unittest.mock import patch
 
 import pytest
 
+from projections.rooms.planning.matching.inherited_edits import EditInheritance
 from projections.rooms.planning.trial.dry_run import DryRun
 from tests.laws.calls import make_call
 from tests.laws.campus import run_command
@@ -145,6 +146,14 @@ def move_to_medium_room(office):
 
 def test_transfer_with_new_hours_keeps_a_room_that_was_chosen_by_hand(office):
     move_to_medium_room(office)
+    assert office.send(art(2, "Mo 10-12", students=20, room="Small"), "--keep-rooms", header=FACULTIES)[0] == "changed"
+    assert [office.rooms("Art", day(week)) for week in (3, 4)] == [["Small"], ["Medium"]]
+
+
+def test_section_is_stopped_if_its_new_booking_would_lack_a_chosen_room(office, monkeypatch):
+    """No list is known to cause this, so the importer is broken on purpose."""
+    move_to_medium_room(office)
+    monkeypatch.setattr(EditInheritance, "chosen_rooms", lambda *_: frozenset())
     reason = assert_stopped(office, art(2, "Mo 10-12", students=20, room="Small"), "--keep-rooms", header=FACULTIES)
     assert "Art 1 would lose the room that was chosen by hand for Monday, September 24" in reason
     assert "--replace" in reason

@@ -182,13 +182,22 @@ def test_section_that_leaves_for_other_times_takes_neither_room_nor_enrollment(o
     assert (sizes(office, "Bio"), rooms(office, "Bio")) == ({10}, {"Small"})
 
 
-@pytest.mark.parametrize(("edit", "field"), [("title", "details.title"), ("room_of_one_date", "room")])
-def test_other_edits_stop_a_division_and_are_named(office, edit, field):
+def test_divided_section_keeps_the_room_of_one_date(office):
     old, new = REGROUPINGS["divided"]
     send(office, old)
+    OTHER_EDITS["room_of_one_date"](office)
+    assert send(office, new) == ["changed"] * 2
+    assert [office.rooms("Art", each) for each in (day(7), day(8), day(8, "We"))] == [["Small"], ["Large"], ["Medium"]]
+
+
+@pytest.mark.parametrize(("edit", "field"), [("title", "details.title"), ("room_of_one_date", "room")])
+def test_other_edits_stop_the_split_of_a_class_and_are_named(office, edit, field):
+    cross_listed = REGROUPINGS["cross_listed"][1]
+    send(office, cross_listed)
     OTHER_EDITS[edit](office)
     before = timetable(office)
-    assert send(office, new) == ["conflicting"] * 2
+    split = row("Art", "Mo We 8-10", "Small") + row("Bio", "Mo We 8-10", "Medium", 5)
+    assert send(office, split) == ["conflicting"] * 2
     assert timetable(office) == before
     assert [change["field"] for change in office.results[0]["changes"] if change["conflict"]] == [field]
 
