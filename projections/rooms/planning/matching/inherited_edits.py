@@ -7,7 +7,9 @@ and the chosen rooms. For an edited field, the origin keeps the old base, so tha
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from itertools import chain
 
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.effects import BookingState
@@ -27,9 +29,20 @@ from projections.rooms.state.term import Term
 
 
 class EditInheritance:
-    """Build the requests of rows that succeed edited bookings. With `list_wins`, a row's changes override the edits."""
+    """Build the requests of rows that succeed edited bookings. With `list_wins`, a row's changes override the edits.
 
-    def __init__(self, term: Term, since: str, merger: RowMerger, history: ImportHistory) -> None:
+    `predecessors` has the bookings that each row succeeds.
+    """
+
+    def __init__(
+        self,
+        term: Term,
+        since: str,
+        merger: RowMerger,
+        history: ImportHistory,
+        predecessors: Iterable[Sequence[TermBooking]],
+    ) -> None:
+        self._heir_counts = Counter(chain.from_iterable(predecessors))
         self._term = term
         self._since = since
         self._merger = merger
@@ -77,12 +90,14 @@ class EditInheritance:
         edits = InheritedEdits(row)
 
         resized = [booking for booking in classes if SEATS in self._merger.corrected_fields(booking)]
-        if resized and row.request.has_stated_field(SEATS):
+        if resized:
             booking = max(resized, key=lambda each: each.outcome.fit.seats)
             merge = self._merger.merge_enrollments(row, booking)
-            is_changed = row.origin.seats != booking.origin.seats
+            is_changed = row.origin.seats != booking.origin.seats and row.request.has_stated_field(SEATS)
             if not is_changed or not (list_wins or merge == EnrollmentMerge.ALL):
-                requirements = requirements._replace(seats=booking.outcome.fit.seats)
+                # Without a column of enrollments, the request has the sum of its sections' last numbers.
+                least = 0 if row.request.has_stated_field(SEATS) else requirements.seats
+                requirements = requirements._replace(seats=max(booking.outcome.fit.seats, least))
                 origin = origin._replace(seats=booking.origin.seats)
             if is_changed and not list_wins and merge == EnrollmentMerge.SOME:
                 edits = edits._replace(enrollment=ListedEnrollment(booking.origin.seats, row.origin.seats))
@@ -154,7 +169,8 @@ class EditInheritance:
 
     def _leaves_for_other_times(self, row: ListRow, booking: TermBooking) -> bool:
         """Return whether a section leaves its cross-listed class, and so needs neither its room nor its seats."""
-        if set(booking.names) <= set(row.names) or len(booking.names) == 1:
+        is_class_split = len(booking.names) > 1 and self._heir_counts[booking] > 1
+        if not is_class_split or set(booking.names) <= set(row.names):
             return False
         meetings = self._merger.meetings
         return not meetings(row.origin.times, booking).overlaps(meetings(booking.origin.times, booking))

@@ -74,7 +74,6 @@ class RowComparer:
         unfinished: Collection[TermBooking],
     ) -> None:
         self._unfinished = unfinished
-        self.inheritance = EditInheritance(term, options.since, merger, context.history)
         self._answers = answers
         self._term = term
         self._options = options
@@ -83,6 +82,8 @@ class RowComparer:
         self._pairing = pairing
         self._is_term_over = is_term_over(term.calendar, options.since)
         self._withdrawn_by_row = pairing.find_returning_rows(withdrawn) if withdrawn else {}
+        predecessors = chain((row.former for row in rows), self._withdrawn_by_row.values())
+        self.inheritance = EditInheritance(term, options.since, merger, context.history, predecessors)
         self._manual_bookings = defaultdict[Hashable, list[TermBooking]](list)
         self._other_list_bookings = defaultdict[Hashable, list[TermBooking]](list)
         self._index_bookings_outside_list(unpaired)

@@ -11,6 +11,7 @@ from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.enrollments import meetings_by_enrollment
+from projections.rooms.domain.meeting_times import spans_of
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
 from projections.rooms.domain.placements import whole_meetings
 from projections.rooms.domain.predecessors import find_predecessors, successors_of
@@ -137,6 +138,9 @@ def return_to_chosen_rooms(
         if dry_run.booking(*row.wish.key).rooms_during(new.meetings & coming).keys() == whole.keys():
             return corrections, ALWAYS
     corrections += _move_meetings(dry_run, term, row.wish, targets)
+    for span in spans_of(new.requirements.times):  # another part of the section may have the room at some hours
+        weekly_targets = {room: times & Times((span,)) for room, times in targets.items()}
+        corrections += _move_meetings(dry_run, term, row.wish, weekly_targets)
     moved = dry_run.booking(*row.wish.key)
     return corrections, union(moved.rooms_during(times).get(room, NEVER) for room, times in targets.items())
 

@@ -19,7 +19,7 @@ from projections.rooms.domain.enrollments import carry_enrollments
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import ALWAYS, Period, Times, union
 from projections.rooms.domain.requested_dates import merged_spans, span_on_date
-from projections.rooms.domain.requirements import Requirements, display_name
+from projections.rooms.domain.requirements import DatedSpan, Requirements, display_name
 from projections.rooms.domain.series import Series, dated_span_of, pair_meetings
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
 from projections.rooms.planning.import_ids import derive_next_id
@@ -54,6 +54,7 @@ class ReplacementTrial:
         self._dry_run = dry_run
         self._term = term
         self._rows: dict[int, PreviewRow] = {}  # those of the current attempt
+        self._copied_meetings: dict[tuple[str, tuple[str, ...]], set[DatedSpan]] = {}
         self._first_day = first_day
         self._handed_over = defaultdict[int, set[Occurrence]](set)
         for holders in handovers.values():
@@ -70,6 +71,7 @@ class ReplacementTrial:
         Even a failed attempt updates the rows, because it uses up transaction ids.
         """
         self._rows = dict(rows)
+        self._copied_meetings = {}
         self._books_around_dates = books_around_dates
         step = self._replace_bookings(list(rows), may_release_first)
         return step, self._rows
@@ -153,13 +155,19 @@ class ReplacementTrial:
         for old in old_states:
             shared = union(other.meetings for other in old_states if other is not old)
             new = dry_run.booking(*row.wish.key)
+            # Parallel parts of a section cannot both continue one moved meeting.
+            copied = self._copied_meetings.setdefault((old.transaction_id, row.wish.names), set())
             proposed = corrections_for_exceptions(
                 old, new, self._first_day, section_times, shared, keeps_name=keeps_name, handed_over=handed_over
             )
             for correction in proposed:
+                moved = set(correction.amendments[0].dates or ()).intersection(old.requirements.dates)
+                if moved & copied:
+                    continue
                 refusal = dry_run.apply(self._term, correction)
                 if refusal is None:
                     corrections.append(correction)
+                    copied |= moved
                 elif _copies_regular_meeting(correction, old):
                     self.refusals[index] = refusal
                     return False

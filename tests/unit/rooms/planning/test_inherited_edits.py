@@ -182,6 +182,28 @@ def test_section_that_leaves_for_other_times_takes_neither_room_nor_enrollment(o
     assert (sizes(office, "Bio"), rooms(office, "Bio")) == ({10}, {"Small"})
 
 
+def test_class_that_moves_with_another_partner_keeps_its_enrollment(office):
+    send(office, row("Art", "Mo 8-10", "Small", 10) + row("Bio", "Mo 8-10", "Small", 10))
+    office.change("Art", "--seats", 28)
+    send(office, row("Art", "Tu 8-10", "Small", 10) + row("Law", "Tu 8-10", "Small", 10))
+    assert (office.times("Art", 2), sizes(office)) == (["Tu 8"], {28})
+
+
+def test_rescheduled_meeting_passes_to_only_one_of_two_parallel_parts(office):
+    send(office, row("Art", "Mo We 8-10", "Small"))
+    EDITS["reschedule"](office)
+    send(office, row("Art", "Mo We 9-11", "Small") + row("Art", "Mo We 9-11", "Medium"))
+    assert office.times("Art", 5) == ["Mo 9", "We 9", "We 9", "Fr 14"]
+
+
+def test_section_that_stays_keeps_the_enrollment_of_a_list_without_any(office):
+    header = "Course,Section,Hours,Room\n"
+    office.send("Art,1,Mo 8-10,Small\nBio,1,Mo 8-10,Small\n", *NIGHTLY, header=header)
+    office.change("Art", "--seats", 28)
+    assert office.send("Art,1,Mo 8-10,Small\nBio,1,Tu 8-10,Small\n", *NIGHTLY, header=header) == ["changed"] * 2
+    assert (sizes(office), sizes(office, "Bio")) == ({28}, {0})
+
+
 def test_divided_section_keeps_the_room_of_one_date(office):
     old, new = REGROUPINGS["divided"]
     send(office, old)
