@@ -245,7 +245,7 @@ def read_import_history(history: RequestHistory | None, term: str) -> ImportHist
         for room in booking.proposed_room_ids
     }
     cancelled_dates = {booking.answered_seq: _cancelled_dates(booking) for booking in revised}
-    unseated = read_unseated_meetings(history, term, set(continuable.values()))
+    unseated = read_unseated_meetings(history, term, set(continuable.values()), room_sources)
     return ImportHistory(
         withdrawn,
         dismissed,

@@ -7,18 +7,18 @@ changes nothing, unless a room has become free since.
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 
-from projections.rooms.domain.periods import ALWAYS, NEVER, Times
+from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
 from projections.rooms.domain.placements import times_in_room
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, RequestHistory
-from projections.rooms.planning.term_bookings import MeetingsByBooking
+from projections.rooms.planning.term_bookings import MeetingsByBooking, RoomSources
 from projections.rooms.planning.trial.seating import meetings_to_seat
 
 
 def read_unseated_meetings(
-    history: RequestHistory, term: str, import_ids: Collection[str]
+    history: RequestHistory, term: str, import_ids: Collection[str], room_sources: Mapping[int, RoomSources]
 ) -> dict[str, MeetingsByBooking]:
     """Return the meetings that each of these imports may have left without a room or seats."""
     unseated: dict[str, MeetingsByBooking] = {}
@@ -26,6 +26,9 @@ def read_unseated_meetings(
         # Skip bookings that were corrected after the import, because a small room may then be deliberate.
         import_id = _import_id(history, _last_change_seq(booking))
         if import_id in import_ids and (times := _unseated_times(history, booking, import_id)):
+            if _import_id(history, booking.number) == import_id:  # a small room that it took over was chosen
+                chosen = room_sources.get(booking.answered_seq, RoomSources()).by_hand
+                times -= union(map(booking.times_in, chosen))
             unseated.setdefault(import_id, {})[booking.key] = times
     for import_id, bookings in unseated.items():
         last_seq = max(seq for seq, each in history.attributed_events() if each.import_id == import_id)

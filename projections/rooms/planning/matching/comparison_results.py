@@ -81,7 +81,7 @@ class InheritedEdits(NamedTuple):
         return [*(change.field for change in self.conflicts if change.field in (SEATS, ROOM)), *self.other_fields]
 
 
-@added_fields("first_day", later=[("inherited",)])
+@added_fields("first_day", later=[("inherited", "former_room")])
 class RowComparison(NamedTuple):
     """What to do for a row. Without a `booking` or a `conflict`, `request` is sent as a new request.
 
@@ -97,6 +97,7 @@ class RowComparison(NamedTuple):
     - `room_amendment`: if the booking is to move to the row's room, the amendment that records this
     - `first_day`: for a row whose section was released before, the day from which it is booked again
     - `inherited`: for a new request, the edits by hand that it takes over
+    - `former_room`: for a returning row without edits in a list that keeps its rooms, the room that it had
     """
 
     request: ImportedRequest
@@ -114,3 +115,4 @@ class RowComparison(NamedTuple):
     room_amendment: Amendment | None = None
     first_day: date | None = None
     inherited: InheritedEdits | None = None
+    former_room: str = ""

@@ -243,7 +243,10 @@ class RowComparer:
         edited = [booking for booking in earlier if self.inheritance.was_released_with_edits(booking)]
         may_correct = self._context.is_operator and self._context.follows_steps and not self._is_term_over
         if not (edited and may_correct and all(map(self.may_amend, edited))):
-            return RowComparison(request)
+            # If the row names no room, or one that is taken, the rest of the timetable should not change either.
+            rooms = {room for booking in earlier if booking.origin.has_kept_rooms for room in booking.outcome.positions}
+            is_clear = len(rooms) == 1 and (self._context.keeps_rooms or row.request.keeps_room)
+            return RowComparison(request, former_room=self._term.catalog.ids[min(rooms)] if is_clear else "")
         list_wins = self.list_overrides_booking(row)
         request, edits = self.inheritance.for_returning_row(row, request, edited, list_wins=list_wins)
         return RowComparison(request, inherited=edits)

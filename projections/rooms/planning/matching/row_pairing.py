@@ -95,7 +95,7 @@ class RowPairing:
     def find_returning_rows(self, withdrawn: Iterable[TermBooking]) -> dict[int, list[TermBooking]]:
         """Return, by the index of an unpaired row, the request that was withdrawn when the row last left the list."""
         own = sorted(filter(self.is_from_this_list, withdrawn), key=lambda booking: booking.outcome.seq)
-        latest = list({(section_key(each), each.origin.times): each for each in own if each.outcome.fit.hours}.values())
+        latest = _latest_of_each_row([booking for booking in own if booking.outcome.fit.hours])
         rows = [replace(row) for row in self._pool.open_rows()]
         tests = self._is_unchanged, self._booking_matches_row, self._pool.may_change
         pairing = RowPairing(rows, latest, self._list_name, *tests)
@@ -268,6 +268,17 @@ class RowPairing:
         # A request without rooms has nothing to lose. Left over, it would claim the row if its old name returned.
         ended = [booking for booking in self._ended if booking.request.faculty_id in self.faculty_ids]
         pool.pair_unambiguous_matches(ended, ids.stable_id, _may_be_same_activity)
+
+
+def _latest_of_each_row(withdrawn: Sequence[TermBooking]) -> list[TermBooking]:
+    """Leave out each request that had ended before a later one for its section and times. Parallel groups all stay."""
+    last_seqs = {(section_key(booking), booking.origin.times): booking.outcome.seq for booking in withdrawn}
+    latest = []
+    for booking in withdrawn:
+        ended_seq = booking.outcome.released_seq or booking.outcome.seq
+        if ended_seq >= last_seqs[section_key(booking), booking.origin.times]:
+            latest.append(booking)
+    return latest
 
 
 def _with_origins(bookings: Iterable[TermBooking]) -> list[TermBooking]:

@@ -17,7 +17,7 @@ from projections.rooms.commands import (
 from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.origin import Origin
-from projections.rooms.domain.periods import ALWAYS, NEVER, Times
+from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
 from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.planning.matching.list_comparison import Conflict, ListComparison
 from projections.rooms.planning.matching.row_changes import FACULTY, ROOM, ROOMS, TIMES, FieldChange
@@ -312,9 +312,10 @@ class BookingChanges:
             self._rows[index] = row._replace(seq=0, is_returning=index in self._released)
             self._apply_listed_enrollment(index)
             self._displaced.append(index)
-            self._unseated[row.wish.key] = ALWAYS
             if moves_at_once:  # before a later replacement takes the room
                 staying = self._return_to_former_rooms(index)
+            chosen_rooms = self._dry_run.booking(*row.wish.key).rooms_during(staying)
+            self._unseated[row.wish.key] = ALWAYS - union(chosen_rooms.values())
         if row.original is not None or not self._follows_named_room(index):
             return
         if not staying:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
+from functools import partial
 from typing import NamedTuple
 
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, Result
@@ -131,16 +132,20 @@ def return_to_chosen_rooms(
             former_rooms.add(room)
             if room.id in chosen:
                 targets[room] = targets.get(room, NEVER) | (times & new.meetings) | successors_of(predecessors, times)
+    # A room may have been chosen although it is too small. That holds until the class grows or gets other times.
+    has_same_times = not (new.meetings & coming) - union(old.meetings for old in old_states)
+    may_be_small = has_same_times and all(new.requirements.seats <= old.requirements.seats for old in old_states)
+    move = partial(_move_meetings, dry_run, term, row.wish, may_be_small=may_be_small)
     corrections = []
     if len(former_rooms) == 1:  # the whole class was moved, so its new meetings follow if they can
         whole = dict.fromkeys(targets, ALWAYS)
-        corrections = _move_meetings(dry_run, term, row.wish, whole)
+        corrections = move(whole)
         if dry_run.booking(*row.wish.key).rooms_during(new.meetings & coming).keys() == whole.keys():
             return corrections, ALWAYS
-    corrections += _move_meetings(dry_run, term, row.wish, targets)
+    corrections += move(targets)
     for span in spans_of(new.requirements.times):  # another part of the section may have the room at some hours
         weekly_targets = {room: times & Times((span,)) for room, times in targets.items()}
-        corrections += _move_meetings(dry_run, term, row.wish, weekly_targets)
+        corrections += move(weekly_targets)
     moved = dry_run.booking(*row.wish.key)
     return corrections, union(moved.rooms_during(times).get(room, NEVER) for room, times in targets.items())
 
@@ -154,10 +159,12 @@ def _may_have_former_rooms(row: PreviewRow, new: BookingState) -> bool:
 
 
 def _move_meetings(
-    dry_run: DryRun, term: Term, request: ImportedRequest, targets: Mapping[Room, Times]
+    dry_run: DryRun, term: Term, request: ImportedRequest, targets: Mapping[Room, Times], *, may_be_small: bool = False
 ) -> list[CorrectPlacements]:
     """Move a booking's meetings to these rooms, where they suit. Return the corrections that are accepted."""
     new = dry_run.booking(*request.key)
+    if may_be_small:
+        new = new._replace(requirements=new.requirements._replace(seats=0, earlier_seats=()))
     corrections = []
     for target, times in targets.items():
         for room, common_times in new.rooms_during(times).items():

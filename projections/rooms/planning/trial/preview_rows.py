@@ -79,6 +79,8 @@ class RowPreparer:
             is_newly_spread = request.is_spread and not comparison.retries.request.is_spread
             if not self._should_retry(index, stored_row, is_newly_spread):
                 return stored_row
+        if comparison.former_room and sum(request.room_counts) == 1 and not request.is_spread:
+            row = row._replace(planned=comparison.former_room)
         return self._as_new_request(row, comparison.first_day)
 
     def _with_faculty_names(self, change: FieldChange) -> FieldChange:

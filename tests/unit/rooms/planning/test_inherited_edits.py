@@ -88,6 +88,33 @@ def test_edits_survive_a_second_absence_and_the_undo_of_a_return(office):
     assert timetable(office) == before
 
 
+def test_parallel_groups_return_with_their_own_edits(office):
+    groups = row("Art", "Mo 8-10", "Small") + row("Art", "Mo 8-10", "Medium")
+    send(office, groups + LAW)
+    office.run("change", office.results[0]["transaction_id"], "--seats", 28)
+    before = timetable(office)
+    send(office, LAW)
+    send(office, groups + LAW)
+    assert sorted(timetable(office)) == sorted(before)
+
+
+def test_returning_row_keeps_a_small_room_that_was_chosen(office):
+    art = row("Art", "Mo 8-10", "Medium", 45)
+    send(office, art + LAW)
+    office.run("room", "move", "Medium", "Small", "--when", "Mo 8-10", "--reason", "ramp")
+    send(office, LAW)
+    send(office, art + LAW)
+    assert rooms(office) == {"Small"}
+
+
+def test_returning_row_that_names_no_room_gets_its_former_one(office):
+    art = row("Art", "Mo 8-10", "")
+    send(office, row("Bio", "Mo 8-10", "Small") + art + LAW)
+    send(office, LAW)
+    send(office, art + LAW)
+    assert rooms(office) == {"Medium"}
+
+
 def test_returning_row_whose_room_was_taken_keeps_its_other_edits(office):
     art = row("Art", "Mo We 8-10", "Small")
     send(office, art + LAW)
