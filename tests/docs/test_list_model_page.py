@@ -121,7 +121,13 @@ def test_divided_section_keeps_past_and_cancelled_meetings(ids):
 
 
 def test_dividing_a_corrected_booking_is_a_conflict(ids):
-    run("change", ids["Algebra"], "--seats", 35)
+    run("change", ids["Algebra"], "--when", "Mo We 12-14")
     before = meetings("Algebra")
     import_list(DIVIDED_LIST, status=1)
     assert meetings("Algebra") == before
+
+
+def test_raised_enrollment_covers_a_smaller_number(ids):
+    run("change", ids["Biology"], "--seats", 55)
+    import_list(NEXT_LIST.replace("58", "52"))
+    assert {meeting.size for meeting in meetings("Biology")} == {55}

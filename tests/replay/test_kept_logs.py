@@ -11,6 +11,7 @@ from es.codec import FORMAT, is_canonical
 from es.replication.log_invariants import check_history
 from ops.commands.log import event_summaries
 from projections.rooms.audit.checker import check_rooms
+from projections.rooms.domain.questions import Question
 from projections.rooms.domain.series import Series
 from projections.rooms.domain.tuple_compatibility import all_fields
 from projections.rooms.event_encoding import ATTRIBUTED
@@ -28,6 +29,7 @@ from tests.replay.kept_logs import (
     stored_log_names,
     summarize,
 )
+from tests.replay.question_history import QUESTION
 
 LEGACY_ACTOR = "by 'registrar'"
 """The actor of releases and term closes in the oldest stored log. No real server wrote it, so the audit flags it."""
@@ -91,3 +93,10 @@ def test_first_release_features_write_only_first_release_event_kinds() -> None:
     """During an upgrade, a backup of the first release may replicate from a primary of this version."""
     first_release_kinds = json.loads((LOGS_DIR / "format-1.json").read_text(encoding="utf-8"))["kinds"]
     assert set().union(*map(event_kinds, first_release_history().batches)) <= set(first_release_kinds)
+
+
+def test_stored_question_and_unfinished_mark_are_read():
+    with open_stored_log("rooms-questions") as log:
+        [booking] = RequestHistory.of(log.batches()).bookings_with_id("question")
+    assert booking.at(0).origin.is_unfinished
+    assert Question.of(booking.origin) == QUESTION

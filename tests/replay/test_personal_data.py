@@ -15,6 +15,7 @@ from projections.rooms.event_encoding import attribution_of, event_of, stamp_of,
 from projections.rooms.personal_data import FIELDS, DataClass, rewrite_event
 from projections.rooms.upcast import record_of
 from tests.replay.kept_logs import open_stored_log, stored_log_names
+from tests.replay.question_history import QUESTION
 from tests.unit.ops.command import REPOSITORY
 
 NESTED = [getattr(content, "record", content) for fields in FIELDS.values() for content in fields.values()]
@@ -40,6 +41,7 @@ def test_every_text_field_has_a_class(record):
 def test_every_key_of_an_origin_has_a_class():
     times = Requirements(hours=(96, 120), weeks=1, skips_breaks=True, first="a", last="b", dates=(("c", 0, 60),))
     values = {"members": ((1, 2),), "details": (("title", "x"),), "seats": 1, "times": times}
+    values["question"] = QUESTION.to_stored()
     origin = Origin(**{name: values.get(name, "x") for name in Origin._fields})
     declared = FIELDS[Requirements]["origin"].classes
     assert {key for key, _ in origin.to_stored()} - set(declared) == {"list", "#title"}  # free text, and a digest

@@ -40,7 +40,7 @@ class FieldMerge(NamedTuple):
     winning: Sequence[str] = ()
 
 
-class Answers:
+class RowAnswers:
     """The answers that apply to the rows of a finished pairing.
 
     - `kept_rows`: by index, the booking that stays as it is although the row would replace it

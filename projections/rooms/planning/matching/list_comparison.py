@@ -13,7 +13,7 @@ from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.planning.import_options import ImportOptions, ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
-from projections.rooms.planning.matching.answers import Answers
+from projections.rooms.planning.matching.answers import RowAnswers
 from projections.rooms.planning.matching.comparison_results import Conflict as Conflict
 from projections.rooms.planning.matching.comparison_results import RowComparison as RowComparison
 from projections.rooms.planning.matching.continued_bookings import ListedMeetings
@@ -65,7 +65,8 @@ class ListComparison:
     - `handovers`: as in `MovedMeetingMatcher`
     - `meeting_edits`: by index, the edits by hand of the bookings that get new dates
     - `unseated`: the meetings that an earlier attempt of this import changed, and may not have seated
-    - `answers`: the answers that apply. `merges` and `listed_enrollments` are as in `RowComparer`
+    - `answers`: the answers that apply
+    - `merges`, `listed_enrollments`: as in `RowComparer` and `BookingUpdates`
     - `list_rows`: the rows with meeting times, by index
     - `askable`: by faculty id and transaction id, the bookings in which this import may record a question
     - `questioned`: the keys of those that have one, and whose rows this list has or lacks
@@ -128,7 +129,7 @@ class ListComparison:
         self.list_rows = {row.index: row for row in rows}
         answered_keys = {key for key, _ in self._options.answers}
         questioned = [each for each in bookings if each.origin.question or each.request.key in answered_keys]
-        self.answers = Answers(rows, bookings, self._options, self._context.history)
+        self.answers = RowAnswers(rows, bookings, self._options, self._context.history)
         unfinished = find_unfinished_bookings(bookings, self._outcomes) if self._context.follows_steps else {}
         self._comparer = RowComparer(
             self._term,
@@ -148,7 +149,7 @@ class ListComparison:
         rows += self._compare_untimed_rows(requests, unpaired, compared)
         self.settled_denials = self._comparer.settled_denials
         self.merges = self._comparer.merges
-        self.listed_enrollments = self._comparer.listed_enrollments
+        self.listed_enrollments = self._comparer.updates.listed_enrollments
 
         # Revise the decisions that depend on those of other rows.
         self._avoid_edited_parts(rows, unpaired, compared)

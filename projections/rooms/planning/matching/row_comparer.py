@@ -7,24 +7,23 @@ from collections.abc import Collection, Hashable, Sequence
 from dataclasses import replace
 from itertools import chain
 
-from projections.rooms.commands import Amendment
 from projections.rooms.domain.date_scope import date_scope, is_term_over
-from projections.rooms.domain.origin import MEANS_WEEKS, Origin, stated_times
+from projections.rooms.domain.origin import MEANS_WEEKS, stated_times
 from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.requested_dates import has_past_meeting, is_single_date
-from projections.rooms.domain.requirements import NamedTexts
 from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.planning.import_options import ImportOptions, ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
-from projections.rooms.planning.matching.answers import Answers, FieldMerge
+from projections.rooms.planning.matching.answers import FieldMerge, RowAnswers
+from projections.rooms.planning.matching.booking_updates import BookingUpdates
 from projections.rooms.planning.matching.changed_meanings import have_same_hours
-from projections.rooms.planning.matching.comparison_results import Conflict, InheritedEdits, RowComparison
+from projections.rooms.planning.matching.comparison_results import Conflict, RowComparison
 from projections.rooms.planning.matching.cross_listed_rows import merge_cross_listed_rows, without_members
 from projections.rooms.planning.matching.inherited_edits import EditInheritance
 from projections.rooms.planning.matching.inherited_values import with_kept_values, with_origin
 from projections.rooms.planning.matching.list_row import ListRow, is_same_activity, room_kind
 from projections.rooms.planning.matching.meeting_edits import listed_meetings, with_meetings
-from projections.rooms.planning.matching.raised_enrollments import EnrollmentMerge, ListedEnrollment
+from projections.rooms.planning.matching.raised_enrollments import EnrollmentMerge
 from projections.rooms.planning.matching.regrouping import is_part_of
 from projections.rooms.planning.matching.returning_rows import ReleasedSections
 from projections.rooms.planning.matching.row_changes import (
@@ -35,9 +34,7 @@ from projections.rooms.planning.matching.row_changes import (
     HOURS,
     INSTRUCTOR,
     LIST,
-    NEEDS,
     ROOM,
-    ROOMS,
     SEATS,
     SECTIONS,
     TIMES,
@@ -56,8 +53,7 @@ class RowComparer:
     """Compare the rows of a finished `pairing`. `withdrawn` are the bookings whose rows left the list earlier.
 
     `claimed` gets the `unpaired` bookings that a row takes over or releases after all, and which are thus not missing.
-    `merges` gets the fields of the changed rows, and `listed_enrollments` the rows whose new enrollment is only for the
-    meetings that were not raised above it, both by index.
+    `merges` gets the fields of the changed rows, by index.
     """
 
     def __init__(
@@ -70,7 +66,7 @@ class RowComparer:
         rows: Sequence[ListRow],
         unpaired: Sequence[TermBooking],
         withdrawn: Collection[TermBooking],
-        answers: Answers,
+        answers: RowAnswers,
         unfinished: Collection[TermBooking],
     ) -> None:
         self._unfinished = unfinished
@@ -84,6 +80,7 @@ class RowComparer:
         self._withdrawn_by_row = pairing.find_returning_rows(withdrawn) if withdrawn else {}
         predecessors = chain((row.former for row in rows), self._withdrawn_by_row.values())
         self.inheritance = EditInheritance(term, options.since, merger, context.history, predecessors)
+        self.updates = BookingUpdates(merger, self.inheritance)
         self._manual_bookings = defaultdict[Hashable, list[TermBooking]](list)
         self._other_list_bookings = defaultdict[Hashable, list[TermBooking]](list)
         self._index_bookings_outside_list(unpaired)
@@ -92,7 +89,6 @@ class RowComparer:
         self.claimed: set[TermBooking] = set()
         self.settled_denials: dict[int, tuple[int, str]] = {}
         self.merges: dict[int, FieldMerge] = {}
-        self.listed_enrollments: dict[int, ListedEnrollment] = {}
 
     def compare(self, row: ListRow) -> RowComparison:
         if (kept := self._answers.kept_rows.get(row.index)) is not None:
@@ -235,7 +231,7 @@ class RowComparer:
         if not self._may_adopt_booking(row) or overlapping[1:] or booking.names != row.names:
             return self.report_conflict(row, Conflict.HAND_BOOKING, overlapping, changes)
         self.claimed.add(booking)
-        return self._change_booking(row, booking, fields, fields, changes)
+        return self.updates.change(row, booking, fields, fields, changes)
 
     def _with_edits_of_released_bookings(self, row: ListRow, request: ImportedRequest) -> RowComparison:
         """Let a row that returns to its list take over the edits of the bookings that were released as missing."""
@@ -301,9 +297,9 @@ class RowComparer:
         if not imported:
             return self.report_conflict(row, conflict, [booking], changes)
         if enrollments == EnrollmentMerge.SOME and SEATS in applied:
-            comparison = self._change_some_enrollments(row, booking, imported, applied, changes)
+            comparison = self.updates.change_some_enrollments(row, booking, imported, applied, changes)
         else:
-            comparison = self._change_booking(row, booking, imported, applied, changes)
+            comparison = self.updates.change(row, booking, imported, applied, changes)
         return comparison._replace(conflict=conflict) if conflicts else comparison
 
     def _may_take_exam_from_class_list(self, row: ListRow, booking: TermBooking) -> bool:
@@ -331,83 +327,6 @@ class RowComparer:
             corrections = list(merger.describe(row, booking, merger.pending_fields(row, booking, list(corrected))))
         postponed = merger.postponed_fields(row, booking)
         return RowComparison(row.request, booking, corrections=corrections, postponed=postponed)
-
-    def _change_booking(
-        self,
-        row: ListRow,
-        booking: TermBooking,
-        imported: Sequence[str],
-        applied: Sequence[str],
-        changes: Sequence[FieldChange],
-    ) -> RowComparison:
-        """Give a booking the `applied` fields of its row, and record the `imported` ones in its origin."""
-        merger = self._merger
-        origin = merger.merged_origin(row, booking, imported)
-        if not merger.needs_new_request(row, booking, applied):
-            if ROOM in applied:
-                return self._change_booking_and_room(row, booking, imported, applied, changes)
-            amendment = merger.amendment(row, booking, applied, origin)
-            plain_amendment = amendment._replace(origin=None)
-            is_older_import = booking.is_imported and not booking.has_origin and imported == applied
-            needs_origin = origin.meanings or NEEDS in applied
-            fits_older_message = len(plain_amendment) < len(amendment) and plain_amendment.values
-            if is_older_import and fits_older_message and not needs_origin:
-                amendment = plain_amendment  # older servers accept it, and its reason marks it as imported
-            return RowComparison(row.request, booking, amendment, [booking], changes)
-        request = row.request._replace(is_spread=booking.request.is_spread)
-        if ROOMS not in applied:
-            request = request._replace(classrooms=booking.request.classrooms, labs=booking.request.labs)
-        requirements = merger.merged_requirements(row, booking, applied)
-        request = with_origin(request, requirements, origin._replace(replaces=(booking.outcome.seq,)))
-        is_overridden = ROOM in applied and self.inheritance.has_left_named_room(booking)
-        chosen_rooms = frozenset() if is_overridden else self.inheritance.chosen_rooms(booking)
-        return RowComparison(request, former=[booking], changes=changes, inherited=InheritedEdits(row, chosen_rooms))
-
-    def _change_some_enrollments(
-        self,
-        row: ListRow,
-        booking: TermBooking,
-        imported: Sequence[str],
-        applied: Sequence[str],
-        changes: Sequence[FieldChange],
-    ) -> RowComparison:
-        """Leave the enrollments to a later step, because an amendment gives all its dates the same."""
-        enrollment = ListedEnrollment(booking.origin.seats, row.origin.seats)
-        other_fields = [field for field in applied if field != SEATS]
-        comparison = self._change_booking(row, booking, imported, other_fields, changes)
-        # The origin follows in that step too. Otherwise an interruption would make the old number look like an edit.
-        if (amendment := comparison.amendment) is not None:
-            self.listed_enrollments[row.index] = enrollment
-            return comparison._replace(
-                amendment=amendment._replace(origin=_with_seats(amendment.origin, enrollment.base))
-            )
-        assert comparison.inherited is not None
-        requirements = comparison.request.requirements
-        requirements = requirements._replace(origin=_with_seats(requirements.origin, enrollment.base))
-        return comparison._replace(
-            request=comparison.request._replace(fit=requirements),
-            inherited=comparison.inherited._replace(enrollment=enrollment),
-        )
-
-    def _change_booking_and_room(
-        self,
-        row: ListRow,
-        booking: TermBooking,
-        imported: Sequence[str],
-        applied: Sequence[str],
-        changes: Sequence[FieldChange],
-    ) -> RowComparison:
-        """Apply the other fields first, because the new room may be free only at the new times."""
-        origin = self._merger.merged_origin(row, booking, imported)
-        amendment = self._merger.amendment(row, booking, applied, origin._replace(room=booking.origin.room))
-        return RowComparison(
-            row.request,
-            booking,
-            amendment if imported != [ROOM] else None,
-            [booking],
-            changes,
-            room_amendment=Amendment(*booking.request.key, origin=origin.to_stored()),
-        )
 
     def _compare_with_ended_request(self, row: ListRow, booking: TermBooking) -> RowComparison:
         """Compare a row with a request that got no rooms, or whose rooms were released by hand."""
@@ -585,12 +504,6 @@ class RowComparer:
         if {booking.request.faculty_id for booking in comparison.former} <= {*allowed, row.request.faculty_id}:
             return comparison
         return self.report_conflict(row, Conflict.FORBIDDEN, comparison.former, comparison.changes)
-
-
-def _with_seats(stored_origin: NamedTexts | None, seats: int) -> NamedTexts:
-    origin = Origin.from_stored(stored_origin or ())
-    assert origin is not None
-    return origin._replace(seats=seats).to_stored()
 
 
 def _booking_from_older_release(row: ListRow) -> TermBooking | None:

@@ -25,12 +25,8 @@ from projections.rooms.planning.preview_results import ListPreview, PreviewRow, 
 from projections.rooms.planning.term_bookings import MeetingsByBooking, SupersededAllocation
 from projections.rooms.planning.trial.amendment_batches import RowAmendment, amend_in_batches
 from projections.rooms.planning.trial.dry_run import NO_CORRECTION, DryRun
-from projections.rooms.planning.trial.kept_rooms import (
-    NamedRoomMove,
-    change_rooms,
-    return_to_chosen_rooms,
-    return_to_former_rooms,
-)
+from projections.rooms.planning.trial.former_rooms import restore_rooms
+from projections.rooms.planning.trial.kept_rooms import NamedRoomMove, change_rooms
 from projections.rooms.planning.trial.nearly_free_changes import amend_around_dates, move_where_free
 from projections.rooms.planning.trial.replacements import (
     OTHER_PART_REFUSED,
@@ -368,13 +364,10 @@ class BookingChanges:
         old_states = [self._before[each.transaction_id] for each in row.replaced_allocations]
         old_states += self._released.get(index, ())
         chosen = self._inherited[index].chosen_rooms if index in self._inherited else frozenset()
-        corrections, staying = return_to_chosen_rooms(self._dry_run, self._term, row, old_states, chosen)
+        corrections, staying = restore_rooms(
+            self._dry_run, self._term, row, old_states, chosen, follows_named_room=self._follows_named_room(index)
+        )
         self._steps += corrections
-        rooms = {room.id for room in self._dry_run.booking(*row.wish.key).rooms_during(ALWAYS - staying)}
-        if rooms and not (row.wish.room in rooms and self._follows_named_room(index)):
-            # The other meetings follow a predecessor that was not moved, if there is one.
-            old_states.sort(key=lambda old: any(room.id in chosen for room in old.rooms_during(ALWAYS)))
-            self._steps += return_to_former_rooms(self._dry_run, self._term, row, old_states, staying)
         return staying
 
     def _change_rooms(self) -> None:

@@ -6,9 +6,12 @@ from pathlib import Path
 
 import pytest
 
+from projections.rooms.directory.events import ErasureOrdered
+from projections.rooms.domain.questions import Question
 from projections.rooms.queries.import_changes import last_import
-from tests.laws.campus import TERM, run_command
-from tests.unit.rooms.planning.office import HEADER, KEEP, dated, day, ranged
+from tests.laws.campus import TERM, Campus, run_command
+from tests.unit.ops.services.erasure.rewriting import rewrite
+from tests.unit.rooms.planning.office import HEADER, KEEP, Office, dated, day, ranged
 
 INSTRUCTORS = HEADER.replace("\n", ",Instructor\n")
 
@@ -221,6 +224,23 @@ def test_question_about_an_instructor_stores_no_name(office):
     settle(office, "--use-list")
     office.send(handed_over, header=INSTRUCTORS)
     assert dict(office.booking("Art", day(2)).requirements.details)["instructor"] == "Cy Orr"
+
+
+@pytest.mark.parametrize("answer", [None, "--keep-mine", "--use-list"])
+def test_erasure_leaves_no_digest_of_a_name_in_a_question(office, answer):
+    office.send(art().replace("\n", ",Ana Gil\n"), header=INSTRUCTORS)
+    office.change("Art", "--detail", "instructor=Bo Li")
+    for names in ("Cy Orr", "Cy Orr; Di Ng"):
+        office.send(art().replace("\n", f",{names}\n"), header=INSTRUCTORS)
+    [(_, digest)] = Question.of(office.booking("Art", day(2)).origin).personal_digests
+    if answer:
+        settle(office, answer)
+    batches = rewrite(office.campus.driver.batches, 1_000, ErasureOrdered("cy@example.edu", ("Cy Orr",)))
+    assert not any(digest.encode() in batch.data for batch in batches)
+
+    erased = Office(Campus(office.campus.driver.machine, batches).connect())
+    assert erased.send(art().replace("\n", ",Di Ng\n"), header=INSTRUCTORS) == ["conflicting"]
+    assert erased.questions() == [("Art 1", "corrected", "details.instructor")]
 
 
 def test_import_removes_a_question_that_no_longer_applies(enrollment_conflict):
