@@ -211,9 +211,11 @@ class Change:
         with recording_stops() as self.stops:
             self.outcome = self.action.run()
         entries = [entry for batch in campus.driver.batches[self._batch_count :] for entry in batch.entries]
-        # An import's questions change no booking, and no undo counts them.
-        numbered = enumerate(entries, self.first_seq)
-        self.events = [entry.type for seq, entry in numbered if not changes_only_questions(campus.history, seq)]
+        self.events = []
+        for seq, entry in enumerate(entries, self.first_seq):
+            # No undo counts an import's questions, or the correction that is part of a new booking.
+            if not (changes_only_questions(campus.history, seq) or campus.history.is_completion(seq)):
+                self.events.append(entry.type)
         self.after = read_timetable(campus.history) if self.events else self.before
         self.differences = differences(self.before, self.after)
 
