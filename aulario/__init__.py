@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 __all__ = [
     "Booking", "ChangedValue", "Client", "Error", "Event", "ImportResult", "InvalidArgument", "Log", "LogUnavailable",
-    "Meeting", "MissingMember", "MissingSection", "PositionNotInLog", "Receipt", "Refused", "Result", "SectionResult",
-    "Status", "Unavailable", "UnknownOutcome", "connect", "open_log",
+    "Meeting", "MissingMember", "MissingSection", "PositionNotInLog", "Question", "QuestionValue", "Receipt", "Refused",
+    "Result", "SectionResult", "Settlement", "Status", "Unavailable", "UnknownOutcome", "connect", "open_log",
 ]  # fmt: skip
 
 if TYPE_CHECKING:
@@ -31,9 +31,12 @@ if TYPE_CHECKING:
         Meeting,
         MissingMember,
         MissingSection,
+        Question,
+        QuestionValue,
         Receipt,
         Result,
         SectionResult,
+        Settlement,
         Status,
     )
 else:

@@ -13,7 +13,7 @@ from uuid import uuid4
 
 from aulario._library.errors import Error, InvalidArgument, Refused, UnknownOutcome
 from aulario._library.pool import ChannelPool
-from aulario._library.results import Booking, Event, ImportResult, Meeting, Receipt, Result
+from aulario._library.results import Booking, Event, ImportResult, Meeting, Question, Receipt, Result, Settlement
 
 FILE_MB_MAX: Final = 100
 """A copy of the limit in `ops.lists.files.tables`. The caller may have its own `ops`, so it cannot be imported."""
@@ -206,6 +206,23 @@ class Client(Log):
         if plan:
             return cast(ImportResult, self._call("import_sections", arguments))
         return cast(ImportResult, self._call_with_ids("import_sections", arguments, {}))
+
+    def questions(self, term: str, *, faculty: int | None = None) -> list[Question]:
+        """Return a term's rows that imports did not apply, and that need a decision."""
+        return cast(list[Question], self._call("questions", locals()))
+
+    def settle(self, question: Question, *, use_list: bool) -> Settlement:
+        """Give a booking the list's values, or keep its own. Repeating the call repeats its result.
+
+        Raises Refused with the code OVERTAKEN if the question has changed or has another answer.
+        """
+        if not isinstance(question, Question):
+            raise InvalidArgument("question: expected a Question from questions()")
+        if not isinstance(use_list, bool):
+            raise InvalidArgument("use_list: expected True or False")
+        answer = "list" if use_list else "mine"
+        arguments = {"id": question.id, "faculty": question.faculty, "seq": question.seq, "answer": answer}
+        return cast(Settlement, self._call_with_ids("settle", arguments, {"id": question.id}))
 
     def _request(self, function: str, arguments: dict[str, Any]) -> Result:
         if arguments["spread"] is False:  # older clusters refuse this argument

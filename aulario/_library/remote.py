@@ -10,6 +10,7 @@ from datetime import UTC, datetime, tzinfo
 from functools import cache
 from itertools import count
 from typing import Any, Final
+from urllib.parse import quote
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 import httpx2
@@ -60,9 +61,18 @@ class HttpChannel:
         self.is_usable = True
 
     def call(self, function: str, arguments: Mapping[str, object], timeout_s: float | None, is_write: bool) -> Any:
-        members = ",".join(f'"{name}":{value}' for name, value in encode_arguments(arguments).items())
-        body = f'{{"arguments":{{{members}}}}}'.encode()
-        value = self._request(f"client/{function}", body, {}, timeout_s, is_write=is_write)["result"]
+        encoded = encode_arguments(arguments)
+        if function == "questions":
+            query = {name: value for name, value in arguments.items() if value is not None}
+            value = self._request("questions", None, query, timeout_s, is_write=is_write)["questions"]
+        elif function == "settle":
+            path = f"faculties/{arguments['faculty']}/requests/{quote(str(arguments['id']), safe='')}/question"
+            body = msgspec.json.encode({"answer": arguments["answer"], "seq": arguments["seq"]})
+            value = self._request(path, body, {}, timeout_s, is_write=is_write)
+        else:
+            members = ",".join(f'"{name}":{value}' for name, value in encoded.items())
+            body = f'{{"arguments":{{{members}}}}}'.encode()
+            value = self._request(f"client/{function}", body, {}, timeout_s, is_write=is_write)["result"]
         if function in RESULT_TYPES:
             value = msgspec.convert(value, RESULT_TYPES[function])
             _move_to_zone(value, cache(lambda moment: moment.astimezone(self._zone)))
@@ -247,6 +257,8 @@ def _problem_failure(problem: Mapping[str, Any]) -> _Failure:
             return _Failure("the token is wrong or was revoked; create one with `aulario web token new`", is_final=True)
         case 403:
             return _Failure(detail, lambda message: Refused(message, code), is_final=True)
+        case 404 if problem["field"] in ("term", "faculty", "id"):
+            raise InvalidArgument(detail)
         case 404:
             return _Failure("its release does not support this call; upgrade the cluster")
         case 409:

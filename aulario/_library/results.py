@@ -158,10 +158,44 @@ class ImportResult:
     repeated: bool = False
 
 
+@dataclass(frozen=True, kw_only=True)
+class QuestionValue:
+    """A field in which a booking differs from its row, in words. `listed` is None if the log lacks the row's value."""
+
+    field: str
+    mine: str
+    listed: str | None
+
+
+@dataclass(frozen=True, kw_only=True)
+class Question:
+    """A row that an import did not apply to the booking `id`. `seq` is the last event that changed that booking."""
+
+    id: str
+    faculty: int
+    term: str
+    name: str
+    seq: int
+    cause: str
+    reason: str
+    values: tuple[QuestionValue, ...]
+    can_use_list: bool
+
+
+@dataclass(frozen=True, kw_only=True)
+class Settlement:
+    """A recorded answer. With `awaits_import`, only the next import applies some of the list's values."""
+
+    receipt: Receipt
+    awaits_import: bool
+
+
 RESULT_TYPES: Final[Mapping[str, Any]] = {
     **dict.fromkeys(("book", "hold", "confirm", "reject", "send_change"), Result),
     "bookings": list[Booking],
     "meetings": tuple[Meeting, ...],
     "import_sections": ImportResult,
+    "questions": list[Question],
+    "settle": Settlement,
 }
 """The type to which the fields that a function of the worker or the API returns are converted."""

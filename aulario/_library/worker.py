@@ -55,6 +55,10 @@ def _call(target: Reader, name: str, encoded_arguments: Mapping[str, str]) -> ob
         from aulario._library.importing import import_sections  # it doubles the time to start
 
         method: Callable[..., object] = import_sections
+    elif name in ("questions", "settle"):
+        from aulario._library import settling  # slow to import
+
+        method = getattr(settling, name)
     else:
         method = getattr(type(target), name)
     arguments = {argument: json.loads(encoded) for argument, encoded in encoded_arguments.items()}

@@ -43,30 +43,30 @@ class Writer(Reader):
         self.load_settings()
 
     def book(self, call: WriteCall) -> dict[str, Any]:
-        actor = self._actor_for(call.faculty)
+        actor = self.actor_for(call.faculty)
         request = plan_booking(self.log.current, self._sender.config, actor, call.to_booking()).command
         return changes.booked_fields(call, request, self._sender.request_rooms(call.faculty, request))
 
     def hold(self, call: WriteCall) -> dict[str, Any]:
-        actor = self._actor_for(call.faculty)
+        actor = self.actor_for(call.faculty)
         plan = plan_hold(self.log.current, self._sender.config, actor, call.to_booking())
         return changes.result_fields(call, self._sender.send(plan.command, plan.role))
 
     def confirm(self, call: WriteCall) -> dict[str, Any]:
-        plan = plan_hold_answer(self._actor_for(call.faculty), call.faculty, call.id, accept=True)
+        plan = plan_hold_answer(self.actor_for(call.faculty), call.faculty, call.id, accept=True)
         return changes.result_fields(call, self._sender.send(plan.command, plan.role))
 
     def reject(self, call: WriteCall) -> dict[str, Any]:
-        actor = self._actor_for(call.faculty)
+        actor = self.actor_for(call.faculty)
         plan = plan_hold_answer(actor, call.faculty, call.id, accept=False, reason=call.reason or "")
         return changes.result_fields(call, self._sender.send(plan.command, plan.role))
 
     def plan_change(self, call: WriteCall) -> str:
-        actor = self._actor_for(call.faculty)
+        actor = self.actor_for(call.faculty)
         return _encode_plan(call, changes.plan_change(self.log.current, actor, call))
 
     def plan_release(self, call: WriteCall) -> str:
-        actor = self._actor_for(call.faculty)
+        actor = self.actor_for(call.faculty)
         return _encode_plan(call, changes.plan_release(self.log.current, actor, call))
 
     def send_change(self, call: SendCall) -> dict[str, Any]:
@@ -89,7 +89,7 @@ class Writer(Reader):
         self._sender = sender
         return sender
 
-    def _actor_for(self, faculty: int) -> Actor:
+    def actor_for(self, faculty: int) -> Actor:
         """Refresh old settings, check that the faculty exists, and return the key with which to act for it."""
         if time.monotonic() > self._expires_s or faculty not in self._sender.config.faculty_names():
             self.load_settings()

@@ -52,12 +52,15 @@ def change_in_words(change: FieldChange, calendar: TermCalendar | None, translat
             return room_counts_in_words(translate, *value)
         return (" / ".join(value) if isinstance(value, tuple) else str(value)) or translate("imports.no_value")
 
-    label = translate.table("imports.fields").get(field.replace(".", "_"), field.removeprefix(DETAILS))
     before = describe_value(change.before)
     after = describe_value(change.after)
     if field == SECTIONS and sorted(change.before) == sorted(change.after) and change.before[1:]:
         before = ", ".join(change.before)  # they were separate, and a slash would say that they share a class
-    return ValueChange(field, label, before, after, change.is_conflict)
+    return ValueChange(field, field_label(field, translate), before, after, change.is_conflict)
+
+
+def field_label(field: str, translate: Translations) -> str:
+    return translate.table("imports.fields").get(field.replace(".", "_"), field.removeprefix(DETAILS))
 
 
 def allocations_in_words(
@@ -108,13 +111,13 @@ def _conflict_in_words(change: FieldChange, calendar: TermCalendar | None, trans
 def _violation_in_words(violation: Violation, translate: Translations) -> str:
     meeting = meeting_in_words(violation.meeting, translate)
     harm = translate(f"imports.violations.{violation.rule}", section=violation.section, meeting=meeting)
-    box = translate("imports.list_wins")
+    button = translate("questions.use_list")
     if violation.is_waived_by_replace:
-        remedy = translate("imports.remedies.replace", box=box)
+        remedy = translate("imports.remedies.replace", button=button)
     elif violation.rule in (CheckRule.LOST_MEETING, CheckRule.INVENTED_MEETING):
-        remedy = translate("imports.remedies.overrule", box=box)
+        remedy = translate("imports.remedies.overrule", button=button)
     else:
-        remedy = translate("imports.remedies.reverse_edit", box=box)
+        remedy = translate("imports.remedies.reverse_edit", button=button)
     return translate("imports.conflicts.failed_check", harm=harm, remedy=remedy)
 
 

@@ -47,6 +47,7 @@ FOR_OWN_FACULTY = {
     "approve": Attempt("POST", "/solicitudes/respuestas", "solicitud={pending}&respuesta=si"),
     "release": Attempt("POST", "/solicitudes/{booking}/liberar", "motivo=test"),
     "dismiss": Attempt("POST", "/solicitudes/{denied}/descartar"),
+    "answer a question": Attempt("POST", "/solicitudes/{questioned}/pregunta", "respuesta=mine"),
     "take an offer": Attempt("POST", "/solicitudes/{denied}/oferta", "id={id}&oferta={offer}"),
     "undo an offer": Attempt("POST", "/solicitudes/{taken_offer}/deshacer"),
     "amend": Attempt("POST", "/solicitudes/{booking}/cambiar", "inscritos=12"),
@@ -133,6 +134,18 @@ class Scene(dict):
     def _import_id(self):
         row = {"faculty": self["faculty"], "program": f"Imported {self['faculty']}", "hours": "Su 8-10"}
         return self._writer.send_list([row], token=self._token)["import_id"]
+
+    def _questioned(self):
+        """Import a class, and then change its enrollment both by hand and in the list."""
+        api, course = self._writer.api, f"Asked {self['faculty']}"
+
+        def send_list(seats):
+            text = f"{SECTIONS}{self['faculty']},{course},{seats},Su 12-14".encode()
+            return api.call("PUT", f"/terms/{self['term']}/sections", text, token=self._token).json["sections"][0]
+
+        api.run("change", send_list(10)["transaction_id"], "--seats", 11)
+        send_list(12)
+        return api.get("/requests", term=self["term"], program=course)["requests"][0]["seq"]
 
     def _denied(self):
         return self._request("denied", classrooms=3)

@@ -4,20 +4,19 @@ from __future__ import annotations
 
 import pytest
 
-from ops.text.translations import get_translations
 from tests.web.client import Upload
 
 DAYS = "09-07", "09-14", "09-21", "09-28", "10-05", "10-12"
 
 
 @pytest.mark.parametrize(
-    ("language", "box", "phrases"),
+    ("language", "button", "phrases"),
     [
-        ("en", "Use the list's values", ["Art 1 would meet", "September 21", "cancelled by hand", "select “{}”"]),
-        ("es", "Usar los valores de la lista", ["Art 1 tendría", "21 de septiembre", "canceló a mano", "marque «{}»"]),
+        ("en", "Use the list's", ["Art 1 would meet", "September 21", "cancelled by hand", "press “{}”"]),
+        ("es", "Usar lo de la lista", ["Art 1 tendría", "21 de septiembre", "canceló a mano", "pulse «{}»"]),
     ],
 )
-def test_conflict_names_a_box_that_applies_the_row(site, browse, tmp_path, language, box, phrases):
+def test_conflict_names_a_button_that_applies_the_row(site, browse, tmp_path, language, button, phrases):
     term = f"Stopped-{language}"
     (tmp_path / "rooms.csv").write_text(f"Room,Seats\n{language}-1,40\n{language}-2,60\n")
     site.run("term", "open", term, "--rooms", tmp_path / "rooms.csv", "--yes")
@@ -39,9 +38,7 @@ def test_conflict_names_a_box_that_applies_the_row(site, browse, tmp_path, langu
     page.select("#periodo", term)
     page.upload("#archivo", Upload("list.csv", listed(2).encode()))
     page.submit()
-    assert [phrase for phrase in phrases if phrase.format(box) not in page.text("#changes")] == []
-    assert f"{box} (Art 1)" in page.texts("#changes label")
-    page.check("#changes [name=gana][value='1']")
-    page.click(get_translations(language)("imports.update"))
+    assert [phrase for phrase in phrases if phrase.format(button) not in page.text("#changes")] == []
+    page.click(page.find("#answers-1").buttons(button)[0])
     page.submit()
     assert sorted(row["classrooms"] for row in allocations()) == [[f"{language}-1"], [f"{language}-2"]]

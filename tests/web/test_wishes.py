@@ -393,7 +393,7 @@ def test_conflicts_and_missing_rows_are_decided_on_the_preview(site, browse, che
     assert page.count("#missing tbody tr") == 1
     assert "No hay nada que reservar" in page.text("#progress")
     check_look(page, "conflicts")
-    page.check("Usar los valores de la lista (Coro A)")
+    page.click(page.find("#changes tbody tr", "Coro A").buttons("Usar lo de la lista")[0])
     page.check("Liberar también la que falta")
     page.click("Actualizar la vista previa")
     send(page, "Modificar un grupo y liberar una reserva")

@@ -26,8 +26,9 @@ def may_change_faculty(actor: Actor, faculty_id: int) -> bool:
 
 
 def may_change_bookings(actor: Actor, preview: ListPreview) -> bool:
-    """Return whether the actor may change the bookings that an import changes or releases."""
-    return all(may_change_faculty(actor, faculty_id) for faculty_id in preview.changed_faculties)
+    """Return whether the actor may change the bookings that an import changes or releases, or has answers for."""
+    faculty_ids = {*preview.changed_faculties, *(key[0] for key, _ in preview.options.answers)}
+    return all(may_change_faculty(actor, faculty_id) for faculty_id in faculty_ids)
 
 
 def require_permission(actor: Actor, preview: ListPreview, *, is_file: bool = True) -> None:

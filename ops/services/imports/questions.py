@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from contextlib import suppress
 from typing import NamedTuple
+from uuid import NAMESPACE_OID, uuid5
 
 from ops.errors import REFUSED
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.change import find_booking
 from ops.services.bookings.correction_scope import CorrectionScope
-from ops.services.errors import InvalidInput, NotFound
+from ops.services.errors import InvalidInput
 from ops.services.imports.edit_history import is_answer_void
 from ops.services.plans import Actor, CommandPlan, Note
 from ops.text.reasons import KEPT_MINE, USED_LIST
@@ -21,7 +22,7 @@ from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.domain.questions import KEEP_MINE, USE_LIST, Question, with_question
 from projections.rooms.domain.requested_dates import times_by_enrollment
-from projections.rooms.history.booking import Booking
+from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import CONFIRMED, RequestHistory
 from projections.rooms.planning.matching.answers import field_digest
 from projections.rooms.planning.matching.comparison_results import Conflict
@@ -29,6 +30,7 @@ from projections.rooms.planning.matching.raised_enrollments import EnrollmentMer
 from projections.rooms.planning.matching.row_changes import DATES, HOURS, ROOM, SEATS
 from projections.rooms.queries.availability import Availability
 from projections.rooms.queries.upcoming import are_meetings_over
+from projections.rooms.queries.visibility import UNRESTRICTED, Reader
 
 
 class OpenQuestion(NamedTuple):
@@ -38,17 +40,33 @@ class OpenQuestion(NamedTuple):
     question: Question
     fields: tuple[str, ...]
 
+    @property
+    def seq(self) -> int:
+        """The last event that changed the booking or its question. An answer names it, to show what it refers to."""
+        return self.booking.revision_seqs[-1]
 
-def open_questions(history: RequestHistory, term: str, now: Moment) -> list[OpenQuestion]:
-    """Return a term's open questions, in the order of their bookings."""
-    if history.terms[term].closed_seq is not None:
+
+class StaleAnswer(InvalidInput):
+    """The question has been answered or has changed since it was read."""
+
+
+def open_questions(
+    history: RequestHistory, term: str, now: Moment, reader: Reader = UNRESTRICTED
+) -> list[OpenQuestion]:
+    """Return those of a term's open questions that the reader may see, in the order of their bookings."""
+    if term not in history.terms or history.terms[term].closed_seq is not None:
         return []
-    questions = (find_open_question(booking, now) for booking in history.revised_bookings(term))
+    bookings = [booking for booking in history.revised_bookings(term) if may_see_question(reader, booking)]
+    questions = (find_open_question(booking, now) for booking in bookings)
     return [question for question in questions if question is not None]
 
 
+def may_see_question(reader: Reader, booking: Booking) -> bool:
+    return reader.reads_everything or booking.faculty_id in reader.faculty_ids
+
+
 def find_open_question(booking: Booking, now: Moment) -> OpenQuestion | None:
-    if not booking.has_question or booking.state != CONFIRMED:
+    if not (booking.has_question and booking.revision_seqs) or booking.state != CONFIRMED:
         return None
     question = Question.of(booking.origin)
     if question is None or (question.answer and not is_answer_void(booking)):
@@ -66,6 +84,15 @@ def can_use_list(question: Question) -> bool:
     return False
 
 
+def attempt_to_answer(key: tuple[int, str], answer: str, seq: int) -> Attempt:
+    """Return the attempt to answer a question that was read with this `OpenQuestion.seq`.
+
+    Its id depends on nothing else, so a double click or a retry gets the first result, on any machine.
+    """
+    answer_id = uuid5(NAMESPACE_OID, f"answer {key[0]} {key[1]} {seq} {answer}")
+    return Attempt(id=str(answer_id), read_seq=seq, may_be_retry=True)
+
+
 def plan_answer(
     history: RequestHistory, actor: Actor, key: tuple[int, str], answer: str, attempt: Attempt, now: Moment
 ) -> CommandPlan[CorrectPlacements]:
@@ -76,13 +103,16 @@ def plan_answer(
     role = actor.role_for([key[0]])
     booking = find_booking(history, key)
     command = attempt.empty_correction(booking.term.name, role, history.seq)
-    command = command._replace(reason=KEPT_MINE if answer == KEEP_MINE else USED_LIST)
+    # The attempt's position is checked below. Sending it would let new dates of the term refuse every later answer.
+    command = command._replace(reason=KEPT_MINE if answer == KEEP_MINE else USED_LIST, read_seq=history.seq)
     asked = find_open_question(booking, now)
     if asked is None:
-        problem = NotFound("id", "invalid_input.no_question", {"name": booking.name}, REFUSED)
+        problem = StaleAnswer("id", "invalid_input.no_question", {"name": booking.name}, REFUSED)
         if not attempt.may_be_retry:
             raise problem
         return CommandPlan(command, role, problem=problem)
+    if attempt.read_seq is not None and asked.seq > attempt.read_seq:
+        raise StaleAnswer("seq", "invalid_input.question_changed", {"name": booking.name}, REFUSED)
     if answer == USE_LIST and not can_use_list(asked.question):
         raise InvalidInput("answer", "invalid_input.list_cannot_win", {"name": booking.name}, REFUSED)
     origin = booking.origin
@@ -105,6 +135,16 @@ def plan_answer(
     return CommandPlan(command, role, notes)
 
 
+def is_answer(step: BookingStep) -> bool:
+    return step.before.has_question and step.reason in (KEPT_MINE, USED_LIST)
+
+
+def awaits_import(booking: Booking) -> bool:
+    """Return whether someone has chosen values of the list that only the next import can apply."""
+    question = Question.of(booking.origin)
+    return question is not None and question.answer == USE_LIST
+
+
 def coming_times(booking: Booking, now: Moment) -> Times:
     """Return a booking's meetings from today on."""
     return booking.to_state().meetings & (ALWAYS if booking.calendar is None else booking.calendar.days(now.day))
@@ -119,6 +159,18 @@ def coming_enrollments(booking: Booking, now: Moment) -> list[int]:
     requirements = booking.requirements if booking.room_count else headcount_as_seats(booking.requirements)
     parts = times_by_enrollment(requirements, coming_times(booking, now), booking.calendar)
     return sorted({seats for seats, part in parts if part}) or [requirements.seats]
+
+
+def is_suitable_room(booking: Booking, position: int) -> bool:
+    is_lab = booking.parameters.labs > 0
+    suitable = suitable_rooms(booking.term.catalog, booking.faculty_id, booking.requirements, is_lab=is_lab)
+    return bool(suitable >> position & 1)
+
+
+def is_free_room(availability: Availability, booking: Booking, position: int, now: Moment) -> bool:
+    """Return whether a room is free for the booking's coming meetings that are not in it yet."""
+    wanted = coming_times(booking, now) - booking.times_in(position)
+    return not booking.term.catalog.bits[position] & ~availability.free_during(wanted)
 
 
 def _differing_fields(booking: Booking, question: Question, now: Moment) -> tuple[str, ...]:
@@ -149,9 +201,7 @@ def _moves_to_listed_room(history: RequestHistory, asked: OpenQuestion, now: Mom
     if ROOM not in asked.fields or HOURS in asked.fields or DATES in asked.fields or room not in catalog.ids:
         return ()
     position = catalog.ids.index(room)
-    suitable = suitable_rooms(catalog, booking.faculty_id, booking.requirements, is_lab=booking.parameters.labs > 0)
-    wanted = coming_times(booking, now) - booking.times_in(position)
-    is_free = not catalog.bits[position] & ~Availability.of(history, booking.term.name).free_during(wanted)
-    if booking.room_count != 1 or not (suitable >> position & 1 and is_free):
+    is_free = is_free_room(Availability.of(history, booking.term.name), booking, position, now)
+    if booking.room_count != 1 or not (is_suitable_room(booking, position) and is_free):
         return ()
     return tuple(Change(*booking.key, old, room) for old in coming_rooms(booking, now) if old != room)

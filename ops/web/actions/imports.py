@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple
@@ -23,6 +23,7 @@ from ops.web.actions.new_faculties import UnknownFaculties
 from ops.web.actions.uploads import FileReview
 from ops.web.authentication import SignedInUser
 from projections.rooms.planning.preview import ImportOptions, ListPreview, PreviewRow
+from projections.rooms.planning.preview_results import RowQuestion
 
 PREVIEWS_MAX: Final = 8
 """The number of previews that are computed at the same time, each in its own process."""
@@ -53,6 +54,7 @@ class ImportJob(ListImport):
     - `planning_progress`: set while a preview is being computed
     - `file_as_read`: the file before `file_choices` were applied
     - `uncombined_file`: the file after only the choice about its rooms was applied
+    - `answered_rows`: for each row whose question the user has answered, the key in `ImportOptions.answers`
     - `refusal`: why the servers refused the changes of an earlier preview
     - `lost_names`: the classes that lost their rooms through that refusal
     - `error`: the error that stopped the sending
@@ -67,6 +69,7 @@ class ImportJob(ListImport):
     file_as_read: RequestImport
     uncombined_file: RequestImport | None = None
     file_choices: FileChoices = PRESELECTED_CHOICES
+    answered_rows: Mapping[tuple[object, ...], tuple[int, str]] = field(default_factory=dict)
     is_sending: bool = False
     refusal: str | None = None
     lost_names: Sequence[str] = ()
@@ -116,6 +119,27 @@ class ImportJob(ListImport):
         self.options = self.options._replace(
             overruled=new_indexes(self.options.overruled), over_capacity=new_indexes(self.options.over_capacity)
         )
+
+    def answers_by_row(self) -> dict[int, RowQuestion]:
+        """Return the answered question of each row, by index. An answered row has no question in later previews."""
+        answers = dict(self.options.answers)
+        keys = map(self.answered_rows.get, _row_keys(self.parsed_file))
+        return {index: RowQuestion(key, answers[key]) for index, key in enumerate(keys) if key in answers}
+
+    def record_answer(self, asked: RowQuestion, answer: str) -> None:
+        """Answer a question of the preview, for all the rows that share it. Refresh the preview afterwards."""
+        answered_rows = dict(self.answered_rows)
+        for row_key, row in zip(_row_keys(self.parsed_file), self.preview_rows or (), strict=True):
+            if row.question == asked:
+                answered_rows[row_key] = asked.key
+        self.answered_rows = answered_rows
+        answers = dict(self.options.answers) | {asked.key: asked.question._replace(answer=answer)}
+        self.options = self.options._replace(answers=tuple(answers.items()))
+
+    def take_back_answer(self, index: int) -> None:
+        key = self.answered_rows.get(_row_keys(self.parsed_file)[index])
+        answers = tuple(answer for answer in self.options.answers if answer[0] != key)
+        self.options = self.options._replace(answers=answers, overruled=self.options.overruled - {index})
 
     async def refresh_preview(self, actor: Actor) -> None:
         """Plan and preview the requests in the background, and wait for the result unless a page can show progress.

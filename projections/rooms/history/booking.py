@@ -445,11 +445,8 @@ class BookingStep(NamedTuple):
     @property
     def changes_only_question(self) -> bool:
         """Whether it asks, answers or removes an import's question, and changes nothing but the origin."""
-        old = self.before.requirements
-        new = self.after.requirements
-        if question_texts(old.origin) == question_texts(new.origin):
-            return False
-        return old._replace(origin=new.origin) == new and self.before.placements == self.after.placements
+        has_same_values = differ_only_in_question(self.before.requirements, self.after.requirements)
+        return has_same_values and self.before.placements == self.after.placements
 
     @property
     def moves(self) -> list[MoveRecord]:
@@ -466,3 +463,8 @@ class BookingStep(NamedTuple):
         before = confirmed_state(self.before)
         after = confirmed_state(self.after)
         return with_altered_past(effect_between(before, after, today), self.after.history.moment(self.seq))
+
+
+def differ_only_in_question(old: Requirements, new: Requirements) -> bool:
+    """Return whether an import's question differs, and nothing but the origin does."""
+    return question_texts(old.origin) != question_texts(new.origin) and old._replace(origin=new.origin) == new

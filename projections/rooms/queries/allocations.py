@@ -325,8 +325,10 @@ class AllocationHistory:
             allocation.weeks = week_texts(requirements.weeks) if requirements.weeks else ()
             allocation.group, allocation.also = requirements.group or None, requirements.also
         if revision_seqs := booking.revision_seqs:
-            if correction_seqs := booking.correction_seqs:
-                allocation.corrected = history.ts_us(correction_seqs[-1])
+            for step in map(booking.step_at, reversed(booking.correction_seqs)):
+                if not step.changes_only_question:
+                    allocation.corrected = step.ts_us
+                    break
             placements = schedule_of_booking(booking.at(history.seq), self._today).placements
             if any(dated_times.stored != Times.of(dated_times.hours) for _, dated_times in placements):
                 allocation.placements = tuple(placements)

@@ -21,6 +21,7 @@ from projections.rooms.domain.placements import Placement, Placements
 from projections.rooms.domain.requirements import Requirements, parse_dated_span, parse_span
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.events import Amended, Corrected, PlacementMoved
+from projections.rooms.history.booking import differ_only_in_question
 from projections.rooms.queries.allocations import Allocation
 
 _Body = Mapping[str, Any]
@@ -92,9 +93,11 @@ class ExportedPlacements:
         at = tuple(map(_parse_period, body["at"])) if "at" in body else None
         amendments = tuple(map(_parse_amendment, body.get("amendments", ())))
         event = Corrected(number=0, changes=changes, closed=(), reopened=(), reason="", at=at, amendments=amendments)
+        moved_keys = set(map(_transaction_key, body["changes"]))
         for key, (requirements, placements, _) in allocations_after(
             event, lambda key: (self._requirements[key], _placements(active[key], self._requirements[key], index))
         ).items():
+            is_corrected = key in moved_keys or not differ_only_in_question(self._requirements[key], requirements)
             allocation, self._requirements[key] = active[key], requirements
             allocation.hours = hour_texts(requirements.hours) or ()
             allocation.weeks = week_texts(requirements.weeks) or ()
@@ -108,7 +111,8 @@ class ExportedPlacements:
                 for placement in placements
             )
             allocation.placements = tuple(room_placements) if is_split else ()
-            allocation.corrected = ts_us
+            if is_corrected:
+                allocation.corrected = ts_us
 
 
 def _transaction_key(body: _Body) -> tuple[int, str]:

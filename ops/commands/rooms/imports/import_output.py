@@ -107,8 +107,12 @@ def _row_kind_heading(kind: RowKind, preview: ListPreview) -> str:
         return f"Missing from the list ({effect})"
     if kind == RowKind.CHANGED:
         return "Changed"
-    is_decidable = any(row.yields_to_replace for row in preview.rows)
-    return "Conflicting (--replace lets the list win)" if is_decidable else "Conflicting"
+    remedies = []
+    if any(row.conflict and row.question for row in preview.rows):
+        remedies.append("after the import, decide with aulario settle")
+    if any(row.yields_to_replace for row in preview.rows):
+        remedies.append("--replace lets the list win")
+    return f"Conflicting ({'; '.join(remedies)})" if remedies else "Conflicting"
 
 
 def _print_change(row: RowResult, preview: ListPreview) -> None:

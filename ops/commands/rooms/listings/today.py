@@ -14,6 +14,7 @@ import click
 from nodes.rooms.configured_machine import configured_calendars
 from ops.commands.log.options import at_option, log_options
 from ops.commands.log.queries import listed_history
+from ops.commands.rooms.listings.question_rows import ROW_NOT_APPLIED, question_rows
 from ops.commands.rooms.options.default_term import default_term, find_config_for_log
 from ops.commands.terminal.options import NAME
 from ops.commands.terminal.output import output_option, print_rows, print_table
@@ -72,6 +73,8 @@ def today(
     """Show what needs a decision: sections that lack a room on some or all dates, sections over capacity, closed
     rooms, and rooms that two terms were given at once. Past dates are left out, as are denied requests after
     `aulario dismiss`. If several terms are in progress, each is listed, and JSON, CSV and XLSX have the field "term".
+
+    Rows that an import did not apply are listed with both values. Decide about them with `aulario settle`.
 
     Pending requests of all terms follow, earliest deadline first. Answer them with `aulario approve` and `aulario
     reject`. They add the fields "term", "request", "owner" and "deadline".
@@ -171,6 +174,7 @@ def _pending_decision_rows(
             yield empty | _section_fields(history, overview, section, translate)
         else:  # the table only counts this row, and the search for a swap is slow
             yield {"kind": section.kind}
+    yield from (empty | row for row in question_rows(history, overview, faculty_id, translate))
     for closure in overview.pending.closures:
         common_fields = (
             empty | _date_range_fields(closure.when, overview.today) | {"detail": closure_in_words(closure, translate)}
@@ -237,6 +241,10 @@ def _print_pending_decisions(rows: list[Mapping[str, Any]], limit: int | None, t
         if kind == PENDING_REQUEST:
             click.echo(f"\n{format_count(len(kind_rows), 'pending request')}; see aulario approve and aulario reject")
             print_table(kind_rows[:limit], ("request", "deadline", "owner", "section", "room", "detail"))
+        elif kind == ROW_NOT_APPLIED:
+            title = translate(f"today.kinds.{kind}", count=len(kind_rows))
+            click.echo(f"\n{len(kind_rows)} {title}; see aulario settle")
+            print_table(kind_rows[:limit], ("section", "detail"))
         else:
             click.echo(f"\n{len(kind_rows)} {translate(f'today.kinds.{kind}', count=len(kind_rows))}")
             print_table(

@@ -33,6 +33,7 @@ from ops.web.server import get_site_context, render_template, translations_for
 from ops.web.sessions import current_user
 from ops.web.shared_refreshes import REFRESH_HEADER
 from ops.web.views.links import BOOKING_PATH, free_rooms_url, url_with_query
+from ops.web.views.questions import build_question_list
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.domain.term_calendar import InvalidDates, parse_date
 from projections.rooms.queries.availability import DayAvailability
@@ -112,6 +113,7 @@ def build_routes(
             book_url=url_with_query(BOOKING_PATH, {"periodo": params.get("periodo", "")}),
             groups=[group for group in groups if not group.is_decided],
             decided_groups=[group for group in groups if group.is_decided],
+            questions=build_question_list(request, history, [each.term for each in overviews]),
             faculty_names=[name for faculty_id, name in history.faculties.items() if faculty_id in faculty_ids],
             page_number=number,
             page_rows=PAGE_ROWS,

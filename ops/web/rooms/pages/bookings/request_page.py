@@ -13,6 +13,7 @@ from starlette.responses import Response
 
 from nodes.rooms import principals
 from ops.config.time_zone import current_moment, today
+from ops.services.imports.questions import is_answer
 from ops.text.actors import actor_in_words
 from ops.text.effects import effect_sentences
 from ops.text.instructors import clashes_in_words, instructors_in_words
@@ -39,6 +40,7 @@ from ops.web.views.booking_advice import (
 )
 from ops.web.views.booking_page import booking_page_context
 from ops.web.views.links import MEETING_PATH, request_url, undo_url
+from ops.web.views.questions import booking_question_context
 from ops.web.views.rebooking import find_rebooking
 from ops.web.views.request_meetings import room_rows, rooms_by_building
 from ops.web.views.room_map import RoomMapBuilder
@@ -97,7 +99,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         upcoming_schedule = schedule_of(history, number, today=today())
         entries = booking_history_entries(history, booking, person.reader, translate)
         is_changeable = may_amend_request(person, booking)
-        last = entries[0].seq
+        last = _last_undoable_seq(booking, entries)
         may_answer = booking.is_pending_request and principal_for_faculty(person, booking.faculty_id) is not None
         is_as_booked = last == booking.confirmed_seq
         is_undoable = (is_changeable or booking.is_restorable) and not is_as_booked
@@ -114,12 +116,14 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
             **_why_not_context(request, history, number),
             instructors=list(instructors_in_words(requirements, booking.calendar, translate)),
             may_assign=history.directory.format_level >= SETTINGS_LEVEL,
+            **booking_question_context(request, history, booking),
             entries=entries,
+            last_seq=last,
             is_as_booked=is_as_booked,
             is_divided=bool(booking.revision_seqs),
             undo_url=undo_url(last, named_meeting.url if named_meeting else request_url(number)) if may_undo else "",
             arrows=list(_sequence_diagram_arrows(booking, translate)),
-            hash=await follower.batch_hash_at(last),
+            hash=await follower.batch_hash_at(entries[0].seq),
             rebooking=find_rebooking(history, booking, person),
             may_change=is_changeable,
             may_dismiss=may_dismiss(person, booking),
@@ -167,6 +171,14 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         PageRoute(PATH + "/{number:int}", show_request_page, Access.STAFF),
         PageRoute(MEETING_PATH, show_request_page, Access.STAFF),
     ]
+
+
+def _last_undoable_seq(booking: Booking, entries: Sequence[HistoryEntry]) -> int:
+    """Return the event that *Undo* reverses. It looks past questions, and past answers that are not the last event."""
+    steps = [booking.step_at(entry.seq) for entry in entries]
+    if is_answer(steps[0]):
+        return steps[0].seq
+    return next(step.seq for step in steps if not (step.kind == "Corrected" and step.changes_only_question))
 
 
 def _move_context(request: Request, history: RequestHistory, number: int) -> dict[str, Any]:

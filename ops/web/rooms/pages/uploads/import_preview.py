@@ -39,6 +39,7 @@ from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.uploads.import_columns import REQUEST_FILES
 from ops.web.rooms.pages.uploads.import_values import build_column_form, without_faculty_choices
 from ops.web.rooms.pages.uploads.missing_sections import split_by_listed_course
+from ops.web.rooms.pages.uploads.preview_answers import RowChoice, build_row_choices
 from projections.rooms.commands import CANCELED, DetailedReason
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.preview_results import ListPreview
@@ -57,7 +58,7 @@ FOLDED_MAX: Final = 2_000
 class TableRow(NamedTuple):
     """A row's result with its texts.
 
-    `choice` is the row's index if the user may let it win its conflict, and `keep_choice` if they may keep its room
+    `choice` has the buttons that settle its conflict. `keep_choice` is the row's index if the user may keep its room
     although that is too small.
     """
 
@@ -70,8 +71,7 @@ class TableRow(NamedTuple):
     faculty: str = ""
     preference: str = ""
     other_room_count: int = 0
-    choice: int | None = None
-    is_chosen: bool = False
+    choice: RowChoice | None = None
     keep_choice: int | None = None
 
 
@@ -113,6 +113,7 @@ class ImportView:
             id(result): row.times_text
             for result, row in zip(report.unreadable_rows, job.parsed_file.skipped_rows, strict=True)
         }
+        self._row_choices = build_row_choices(job, follower.history, actor_of(person), translate)
         self._shows_faculties = not job.parsed_file.has_hours
 
     def values(self) -> dict[str, Any]:
@@ -128,6 +129,7 @@ class ImportView:
         ]
         describe = partial(diagnostic_in_words, translate=translate)
         column_form = build_column_form(parsed_file.column_table.by_priority, REQUEST_FILES, translate)
+        has_answers = parsed_file.answers_to_save or (job.options.answers and preview and preview.questions)
         reason = refusal.reason if (refusal := job.term_refusal) else None
         return {
             "counts": report.counts_by_kind,
@@ -136,7 +138,7 @@ class ImportView:
             "other_list_notes": other_list_notes(preview, self._translate) if preview else [],
             "pending": pending,
             "withdrawn": withdrawn,
-            "has_effect": bool(pending or withdrawn or (preview and preview.moves) or parsed_file.answers_to_save),
+            "has_effect": bool(pending or withdrawn or (preview and preview.moves) or has_answers),
             "may_replace": preview is None or may_change_bookings(actor_of(self._person), preview),
             "offers_release": job.options.releases_missing or report.would_releasing_matter,
             "may_release": all(
@@ -190,10 +192,12 @@ class ImportView:
         return [cross_listing_in_words(group, self._translate) for group in file.combinable_groups(clashing=clashing)]
 
     def _row_groups(self) -> dict[str, RowGroup]:
-        rows = self._report.results_by_kind
+        # A row with buttons keeps its place whatever its answer makes of it, so that the answer can be taken back.
+        to_settle = [self._report.rows[index] for index in self._row_choices]
+        rows = {kind: self._without_choices(results) for kind, results in self._report.results_by_kind.items()}
         refused = [row for row in rows[RowKind.UNPLACED] if row.former_rooms]
         changed = sorted(rows[RowKind.CHANGED], key=self._lacks_seats, reverse=True)
-        changes = [*rows[RowKind.CONFLICTING], *refused, *changed]
+        changes = [*to_settle, *rows[RowKind.CONFLICTING], *refused, *changed]
         released = [row for row in rows[RowKind.MISSING] if row.status == CANCELED]
         kept = [row for row in rows[RowKind.MISSING] if row.status != CANCELED]
         unplaced = [row for row in rows[RowKind.UNPLACED] if not row.former_rooms]
@@ -207,7 +211,7 @@ class ImportView:
             "taken_dates": self._build_row_group(around_dates, SHOWN_MAX),
             "displaced": self._fold_if_long(displaced, _DISPLACED_SHOWN_MAX),
             "over_capacity": self._build_row_group(over_capacity, SHOWN_MAX),
-            "changes": self._build_row_group(changes, SHOWN_MAX),
+            "changes": self._build_row_group(changes, max(SHOWN_MAX, len(to_settle))),
             "released": self._build_missing_group(released),
             "missing": self._build_missing_group(kept),
             "unclear": self._fold_if_long(rows[RowKind.UNCLEAR]),
@@ -215,6 +219,9 @@ class ImportView:
             "new": self._fold_if_long([row for row in rows[RowKind.NEW] if not row.taken_dates]),
             "unchanged": self._build_row_group(rows[RowKind.UNCHANGED], 0),
         }
+
+    def _without_choices(self, results: Sequence[RowResult]) -> list[RowResult]:
+        return [result for result in results if self._row_indexes.get(id(result)) not in self._row_choices]
 
     def _lacks_seats(self, result: RowResult) -> bool:
         preview = self._import_job.preview
@@ -265,15 +272,11 @@ class ImportView:
             )
         if job.preview is None or job.submission is not None:
             return row
-        preview_row, is_chosen = job.preview.rows[index], index in job.options.overruled
+        preview_row = job.preview.rows[index]
         is_operator = self._person is not None and self._person.operator is not None
-        is_open = preview_row.conflict is not None and preview_row.conflict.can_be_overruled
         return row._replace(
             other_room_count=0 if job.parsed_file.has_hours else preview_row.had,
-            choice=index
-            if (is_open or is_chosen) and may_change_faculty(actor_of(self._person), request.faculty_id)
-            else None,
-            is_chosen=is_chosen,
+            choice=self._row_choices.get(index),
             keep_choice=index if preview_row.small_room_seats and is_operator else None,
         )
 

@@ -45,6 +45,12 @@ from ops.web.rooms.pages.administration.first_steps import has_courses, publishi
 from ops.web.rooms.pages.uploads.import_columns import REQUEST_FILES, ColumnChooser
 from ops.web.rooms.pages.uploads.import_preview import ImportView
 from ops.web.rooms.pages.uploads.import_values import ANSWER_FIELDS, read_answers
+from ops.web.rooms.pages.uploads.preview_answers import (
+    BUTTON_FIELD,
+    answered_row_fragment,
+    apply_answer,
+    has_outdated_answer,
+)
 from ops.web.rooms.pages.uploads.week_numbers import WeekNumbersFields, build_week_numbers_question
 from ops.web.routes import Access, PageRoute
 from ops.web.server import get_site_context, render_template, translations_for
@@ -64,7 +70,7 @@ PATH: Final = "/pedir/lista"
 SENDING_PATIENCE_S: Final = 0.5
 """How long a request waits for the sending, so that a short list shows its results before the page's next refresh."""
 
-_PREVIEW_FIELDS: Final = {"planear", "cambios", "sobrecupo", "conflictos", "faltantes", "elegidas"}
+_PREVIEW_FIELDS: Final = {"planear", "cambios", "sobrecupo", "conflictos", "faltantes", "elegidas", BUTTON_FIELD}
 """The buttons that ask for a new preview, even if no choice has changed."""
 
 
@@ -225,6 +231,7 @@ class _ImportPages:
         if earlier := self._uploads.get(str(form.get("anterior"))):
             # Ticked rows are indexes into the earlier file, until `apply_file_choices` replaces that file.
             job.parsed_file, job.options, job.file_choices = earlier.parsed_file, earlier.options, earlier.file_choices
+            job.answered_rows = earlier.answered_rows
             unapplied_choices = FormData([*parse_qsl(str(form.get("pendientes", "")))])  # see columns.js
             if unapplied_choices.get("vista") == str(earlier.version):
                 job.options = _read_options(job.options, unapplied_choices, person)
@@ -311,12 +318,13 @@ class _ImportPages:
         if choices.keeps_rooms != job.file_choices.keeps_rooms:  # a second reading must not block the event loop
             await run_in_threadpool(job.file_with_room_choice, choices)
         await job.wait_for_preview()
+        preview_url = request.url.path + answered_row_fragment(str(fields.get(BUTTON_FIELD, "")))
         if (
             job.planning_progress is not None
             or job.is_sending
             or fields.get("vista", str(job.version)) != str(job.version)
         ):
-            return RedirectResponse(request.url.path, 303)  # the user has not seen the current preview
+            return RedirectResponse(preview_url, 303)  # the user has not seen the current preview
         is_interrupted = job.submission is not None and not job.submission.is_complete and job.error is None
         is_interrupted |= job.error_code is not None  # it can continue only as a new import
         # A script that ignores the preview has not seen its ticked boxes, so it gets the command's defaults.
@@ -325,7 +333,7 @@ class _ImportPages:
             await job.refresh_preview(person.actor)
         elif job.submission is None or job.error is not None:
             await self._send_unless_outdated(request, job, person, is_unseen)
-        return RedirectResponse(request.url.path, 303)
+        return RedirectResponse(preview_url, 303)
 
     async def _read_file_again(self, request: Request, review: FileReview, fields: FormData) -> Response:
         """Redirect to a new preview with the form's answers about columns, and its other choices."""
@@ -356,6 +364,8 @@ class _ImportPages:
     def _is_preview_outdated(self, job: ImportJob, person: SignedInUser) -> bool:
         """Return whether a preview's changes were made for another role, or would overwrite a newer correction."""
         preview = job.preview
+        if preview is not None and job.submission is None and has_outdated_answer(job, self._follower.history):
+            return True
         if (
             preview is None
             or not (preview.changed_rows or preview.withdrawn_bookings)
@@ -396,6 +406,8 @@ def _apply_preview_form_choices(job: ImportJob, fields: FormData, person: Signed
     old_options = job.options
     old_choices = FileChoices() if is_unseen else job.file_choices
     job.options = _read_options(old_options, fields, person)
+    if BUTTON_FIELD in fields:
+        apply_answer(job, str(fields[BUTTON_FIELD]), person.actor)
     choices = _read_file_choices(old_choices, fields)
     if choices != job.file_choices:
         job.file_choices = choices
@@ -428,7 +440,7 @@ def _read_options(options: ImportOptions, fields: FormData, person: SignedInUser
         options = options._replace(overruled=_ticked_rows(fields, "gana"), releases_missing=releases)
     if choice:
         replaces = {"reemplazar": True, "aplicar": None}.get(str(choice), False)
-        options = options._replace(replaces=replaces, adopts=bool(replaces), overruled=frozenset())
+        options = options._replace(replaces=replaces, adopts=bool(replaces), overruled=frozenset(), answers=())
     return options
 
 

@@ -1,0 +1,40 @@
+"""Internal: GET /questions, the rows that imports could not apply."""
+
+from __future__ import annotations
+
+from typing import Annotated, Final
+
+from msgspec import Meta, Struct
+
+from es.name_validation import ID_MAX
+from ops.services.imports.question_records import QuestionRecord, list_question_records
+from ops.services.json_types import Input
+from ops.web.api.endpoints import Endpoint
+from ops.web.api.handler_context import Call
+from ops.web.api.problems import not_found_error
+from ops.web.api.reading.common_parameters import Term
+
+
+class QuestionFilters(Input):
+    term: Term = None
+    faculty: Annotated[int, Meta(ge=1, le=ID_MAX)] | None = None
+
+
+class QuestionList(Struct):
+    term: str
+    questions: list[QuestionRecord]
+
+
+async def list_questions(call: Call, parameters: QuestionFilters) -> QuestionList:
+    """List a term's rows that imports did not apply, and that need a decision.
+
+    A faculty's token gets only that faculty's.
+    """
+    api = call.api
+    term = api.term(parameters.term)
+    if parameters.faculty not in (None, *api.config.faculty_names()):
+        raise not_found_error("faculty", parameters.faculty)
+    return QuestionList(term, list_question_records(api.history, term, parameters.faculty, call.person.reader))
+
+
+ENDPOINTS: Final = (Endpoint("GET", "/questions", list_questions, errors=(404,)),)

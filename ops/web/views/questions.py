@@ -1,0 +1,115 @@
+"""Internal: the questions about rows that imports could not apply, on the start page and on a booking's page."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any, Final, NamedTuple
+
+from starlette.requests import Request
+
+from ops.config.time_zone import current_moment
+from ops.services.imports.question_summaries import QuestionDescriber, QuestionSummary
+from ops.services.imports.questions import (
+    OpenQuestion,
+    awaits_import,
+    find_open_question,
+    is_answer,
+    may_see_question,
+    open_questions,
+)
+from ops.text.translations import Translations
+from ops.web.actions.permissions import principal_for_faculty
+from ops.web.server import translations_for
+from ops.web.sessions import signed_in_user
+from ops.web.views.links import request_url, undo_url
+from ops.web.views.paging import Page, select_page
+from projections.rooms.domain.questions import Question
+from projections.rooms.history.booking import Booking
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.planning.matching.comparison_results import Conflict
+
+KIND: Final = "row_not_applied"
+ANSWERED_FIELD: Final = "respondida"
+"""The query parameter with the number of the booking whose question the user has just answered."""
+
+FOLDED_ROWS: Final = 5
+PAGE_ROWS: Final = 25
+_NUMBER_CHARS_MAX: Final = 15
+
+
+class QuestionRow(NamedTuple):
+    summary: QuestionSummary
+    may_answer: bool
+
+
+class AnswerNote(NamedTuple):
+    """What the user's answer about the booking with this `number` does."""
+
+    number: int
+    text: str
+    undo_url: str
+
+
+class QuestionList(NamedTuple):
+    """The start page's questions. Unless it `is_unfolded`, its page has only the first few."""
+
+    page: Page
+    is_unfolded: bool
+    note: AnswerNote | None
+
+
+def build_question_list(request: Request, history: RequestHistory, terms: Sequence[str]) -> QuestionList:
+    reader = signed_in_user(request).reader
+    now = current_moment()
+    questions = [asked for term in terms for asked in open_questions(history, term, now, reader)]
+    questions.sort(key=lambda asked: asked.booking.number)
+    is_unfolded = request.query_params.get("ver") == KIND
+    if is_unfolded:
+        page = select_page(questions, request.query_params.get("pagina", ""), PAGE_ROWS)
+    else:
+        page = select_page(questions, "", FOLDED_ROWS)
+    page = page._replace(rows=_build_rows(request, history, page.rows))
+    return QuestionList(page, is_unfolded, _find_answer_note(request, history))
+
+
+def booking_question_context(request: Request, history: RequestHistory, booking: Booking) -> dict[str, Any]:
+    """Return the values of a booking's page for its open question, and for the answer that it has just got."""
+    is_visible = may_see_question(signed_in_user(request).reader, booking)
+    asked = find_open_question(booking, current_moment()) if is_visible else None
+    return {
+        "question_row": _build_rows(request, history, [asked])[0] if asked else None,
+        "answer_note": _find_answer_note(request, history),
+    }
+
+
+def _build_rows(request: Request, history: RequestHistory, questions: Sequence[OpenQuestion]) -> list[QuestionRow]:
+    person = signed_in_user(request)
+    describer = QuestionDescriber(history, current_moment(), translations_for(request))
+    return [
+        QuestionRow(describer.summarize(asked), principal_for_faculty(person, asked.booking.faculty_id) is not None)
+        for asked in questions
+    ]
+
+
+def _find_answer_note(request: Request, history: RequestHistory) -> AnswerNote | None:
+    """Return None once the answer has been undone, or an import has acted on it."""
+    text = request.query_params.get(ANSWERED_FIELD, "")[:_NUMBER_CHARS_MAX]
+    booking = history.find_booking(int(text)) if text.isascii() and text.isdecimal() else None
+    if booking is None or not booking.revision_seqs:
+        return None
+    step = booking.step_at(booking.revision_seqs[-1])
+    if not is_answer(step) or principal_for_faculty(signed_in_user(request), booking.faculty_id) is None:
+        return None
+    effect = _answer_in_words(booking, translations_for(request))
+    return AnswerNote(booking.number, effect, undo_url(step.seq, request_url(booking.number)))
+
+
+def _answer_in_words(booking: Booking, translate: Translations) -> str:
+    question = Question.of(booking.origin)
+    if question is None:
+        return translate("questions.applied", name=booking.name)
+    if awaits_import(booking):
+        return f"{translate('questions.chosen', name=booking.name)} {translate('questions.next_import')}"
+    if question.cause == Conflict.ROOM_UNAVAILABLE and not question.row_digests:
+        return translate("questions.waiting", name=booking.name, room=question.listed[0].room)
+    return translate("questions.kept", name=booking.name)
