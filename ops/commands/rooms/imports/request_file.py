@@ -14,6 +14,7 @@ from typing import Any, Final, NoReturn
 
 import click
 
+from nodes.config.cluster import ClusterConfig
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.interrupts import interrupt_on_signals
 from nodes.rooms.principals import OPERATOR
@@ -22,6 +23,7 @@ from ops.cluster.outage_advice import describe_outage
 from ops.commands.log.command_log import local_log
 from ops.commands.log.queries import longest_history
 from ops.commands.rooms.imports.file_options import FileOptions
+from ops.commands.rooms.imports.import_errors import find_import_error, without_notes_in
 from ops.commands.rooms.imports.import_output import (
     LANGUAGE,
     ProgressLine,
@@ -37,7 +39,8 @@ from ops.commands.rooms.imports.import_output import (
     print_section_list_changes,
 )
 from ops.commands.rooms.imports.value_output import print_answer_notes, print_errors_to_stderr, print_value_summary
-from ops.commands.rooms.options.import_files import read_import_file
+from ops.commands.rooms.options.import_files import print_file_warnings, read_import_file
+from ops.commands.rooms.options.known_faculty import require_current_faculty
 from ops.commands.rooms.options.unknown_faculties import FacultiesToAdd
 from ops.commands.terminal.abbreviations import room_list
 from ops.commands.terminal.confirmation import ask_confirmation
@@ -61,16 +64,17 @@ from ops.services.imports.bulk_submit import (
     BulkSubmission,
     current_rooms,
 )
-from ops.services.imports.errors import FacultyUnreachable, ImportInterrupted
+from ops.services.imports.errors import FacultyUnreachable, ImportInterrupted, ImportRefused
 from ops.services.imports.import_preview import (
     YOUNG_OBJECTS_MAX,
     PlanningProgress,
 )
 from ops.services.imports.import_results import PENDING, ImportReport, RowKind, RowResult
-from ops.services.imports.list_import import ListImport, find_file_error, with_list_choices
+from ops.services.imports.list_import import ListImport, with_list_choices
 from ops.services.imports.list_reader import ListReader, ReadOptions
 from ops.services.imports.log_access import LocalImportLog
 from ops.services.imports.preview_mismatches import MismatchCause
+from ops.services.imports.status_recording import ImportRecorder
 from ops.services.imports.term_for_import import (
     stored_receipts,
 )
@@ -116,6 +120,31 @@ def import_request_file(
         raise click.UsageError("--keep-columns needs --columns")
     gc.set_threshold(YOUNG_OBJECTS_MAX)
     config = current_configuration(cluster, local_log(cluster))
+    require_current_faculty(faculty_id, config)
+    recorder = ImportRecorder(
+        config,
+        Actor.with_key(OPERATOR),
+        config.current_term if term is None else term,
+        options.list_name or "",
+        faculty_id,
+        is_enabled=options.yes and options.release_missing and not options.is_dry_run,
+    )
+    with recorder.recording():
+        exit_code = _preview_and_send(file, cluster, config, term, faculty_id, options, output, recorder)
+    raise click.exceptions.Exit(exit_code)
+
+
+def _preview_and_send(
+    file: Path,
+    cluster: ClusterOptions,
+    config: ClusterConfig,
+    term: str | None,
+    faculty_id: int | None,
+    options: FileOptions,
+    output: str,
+    recorder: ImportRecorder,
+) -> int:
+    """Return the exit status."""
     assume_yes = options.yes
     is_default_term = term is None
     term = config.current_term if term is None else term
@@ -126,6 +155,10 @@ def import_request_file(
     except OperationError:  # no log on this machine, which the preview reports
         reader = ListReader.for_term(None, config, term)
     parsed_file = _read_request_file(file, reader, faculty_id, options, new_faculties)
+    if parsed_file.has_only_unknown_faculties:
+        if output == JSON and options.show_all:
+            print_json_unclear_rows(ImportReport(parsed_file, None, _SAY))
+        new_faculties.refuse_file(file, parsed_file)
     config = new_faculties.config
     sender = Sender.for_command(config)
     job = _TerminalImport(
@@ -137,11 +170,15 @@ def import_request_file(
         _build_import_options(options),
         options.whole_term,
         bypasses_faculties=sender.caller.operator is not None,
+        release_limit=options.release_limit,
         skips_confirmation=assume_yes,
         is_dry_run=options.is_dry_run,
     )
+    recorder.follow(job)
     preview = job.plan_if_possible() if parsed_file.requests and not parsed_file.problems else None
-    parsed_file = job.parsed_file
+    error = find_import_error(job, is_unattended=assume_yes, is_default_term=is_default_term)
+    parsed_file = without_notes_in(job.parsed_file, error)
+    print_file_warnings(parsed_file)
     if (refusal := job.term_refusal) is not None:
         if output == JSON:
             report = ImportReport(parsed_file, preview, _SAY)
@@ -150,9 +187,6 @@ def import_request_file(
             print_json_results(report, {}, is_dry_run=options.is_dry_run)
         remedy = "" if refusal.code == RULE_VIOLATION else ". To choose another term, pass --term"
         raise OperationError(printable_text(f"{file}: nothing was sent: {refusal.reason}{remedy}"), REFUSED)
-    mismatch = "" if preview is None else printable_text(unrelated_list_warning(preview, term, _SAY))
-    if mismatch:
-        echo(f"warning: {mismatch}", err=True)
     if output != JSON:
         _print_preview(file, parsed_file, preview, config.faculty_names(), options)
     else:
@@ -165,20 +199,19 @@ def import_request_file(
         echo(f"note: {printable_text(note)}", err=True)
     print_answer_notes(parsed_file)
     new_faculties.print_offer()
-    if file_error := find_file_error(parsed_file, is_unattended=assume_yes):
-        if is_default_term and not parsed_file.requests:  # dates cannot be read for the wrong term
-            file_error += f". The list was read for the current term, {term}; to choose another, pass --term"
-        raise OperationError(f"{file}: {printable_text(file_error)}", REFUSED)
-    if assume_yes and job.whole_week_error:
-        raise OperationError(f"{file}: {printable_text(job.whole_week_error)}", REFUSED)
-    if (limit := job.exceeded_limit) is not None:
-        raise OperationError(f"{file}: {limit}; nothing was sent", REFUSED)
+    # This comes last, because a long preview would scroll it away before the user confirms.
+    has_limit = options.release_limit is not None
+    if preview is not None and (mismatch := unrelated_list_warning(preview, term, _SAY, has_release_limit=has_limit)):
+        echo(f"warning: {printable_text(mismatch)}", err=True)
+    if error:
+        raise OperationError(f"{file}: {printable_text(error)}", REFUSED)
+    release_refusal = None if preview is None else job.find_release_refusal(preview)
     if options.is_dry_run and preview is not None:
-        _end_dry_run(parsed_file, preview, output)
+        _end_dry_run(parsed_file, preview, output, release_refusal)
+    if release_refusal is not None:
+        raise release_refusal
     has_effect = preview is None or preview.rows_to_send or preview.changed_faculties or preview.moves
     if has_effect or parsed_file.answers_to_save:
-        if mismatch and not assume_yes:  # a long preview has scrolled it away
-            echo(f"warning: {mismatch}", err=True)
         description = _describe_what_will_be_sent(parsed_file, preview, term)
         ask_confirmation(f"{new_faculties.confirmation_prompt_prefix} {description}?", assume_yes)
         if not assume_yes and (names := job.find_overwritten_corrections()):
@@ -191,16 +224,20 @@ def import_request_file(
     if parsed_file.skipped_rows:
         rows = format_count(len(parsed_file.skipped_rows), "row")
         echo(f"{rows} left out: correct the file and send it again; no row is booked twice", err=True)
-    raise click.exceptions.Exit(exit_code or (REFUSED if parsed_file.skipped_rows else OK))
+    return exit_code or (REFUSED if parsed_file.skipped_rows else OK)
 
 
-def _end_dry_run(parsed_file: RequestImport, preview: ListPreview, output: str) -> NoReturn:
+def _end_dry_run(
+    parsed_file: RequestImport, preview: ListPreview, output: str, refusal: ImportRefused | None
+) -> NoReturn:
     """Exit with the status that the import would have. The preview has been printed, except as JSON."""
     report = ImportReport(parsed_file, preview, _SAY)
     if output == JSON:
         print_json_results(report, {}, is_dry_run=True)
+    if refusal is not None:
+        echo(f"warning: {refusal}", err=True)
     echo("DRY RUN: nothing was changed", err=True)
-    raise click.exceptions.Exit(REFUSED if _has_refused_rows(report) or parsed_file.skipped_rows else OK)
+    raise click.exceptions.Exit(REFUSED if refusal or _has_refused_rows(report) or parsed_file.skipped_rows else OK)
 
 
 def _read_request_file(
@@ -218,6 +255,8 @@ def _read_request_file(
         )
 
     parsed_file = read_import_file(file, partial(new_faculties.read, read), ROLES, ask=not options.yes)
+    if options.again:
+        parsed_file = parsed_file.with_all_rooms()
     return with_list_choices(parsed_file, cross_listed=options.cross_listed, keep_rooms=options.keep_rooms)
 
 
@@ -264,6 +303,7 @@ class _TerminalImport(ListImport):
     is_dry_run: bool
     progress_line: ProgressLine = field(default_factory=ProgressLine)
     is_in_foreground = True
+    release_limit_name = "--release-limit"
 
     def plan_if_possible(self) -> ListPreview | None:
         """Return the preview, or None if this machine has no log and no option needs one."""
@@ -356,7 +396,7 @@ def _send_import_and_report(job: _TerminalImport, sender: Sender, cluster: Clust
     if output == JSON:
         print_json_results(report, _read_stored_receipts(submission.preview, cluster))
     else:
-        print_results(report, submission, time.monotonic() - start_s)
+        print_results(report, submission, time.monotonic() - start_s, ImportReport(parsed_file, preview, _SAY))
     if submission.unsaved_answers and not submission.is_halted:
         echo("could not keep the answers and columns with a program's key; use a faculty's or operator's", err=True)
     for name in dict.fromkeys(submission.lost_bookings.values()):

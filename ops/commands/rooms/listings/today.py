@@ -14,8 +14,10 @@ import click
 from nodes.rooms.configured_machine import configured_calendars
 from ops.commands.log.options import at_option, log_options
 from ops.commands.log.queries import listed_history
+from ops.commands.rooms.listings.import_status import print_import_lines
 from ops.commands.rooms.listings.question_rows import ROW_NOT_APPLIED, question_rows
 from ops.commands.rooms.options.default_term import default_term, find_config_for_log
+from ops.commands.rooms.options.known_faculty import require_known_faculty
 from ops.commands.terminal.options import NAME
 from ops.commands.terminal.output import output_option, print_rows, print_table
 from ops.commands.terminal.wrapping import echo
@@ -92,6 +94,7 @@ def today(
     cluster = cluster.with_cached_configuration()
     translate = get_translations("en")
     history = listed_history(cluster, at)
+    require_known_faculty(faculty_id, cluster, history)
     overviews = _read_overviews(history, cluster, term, on, at)
     requests = () if free else history.pending_requests(term, None if faculty_id is None else {faculty_id})
     request_rows = [_request_row(booking, translate) for booking in requests]
@@ -122,6 +125,8 @@ def today(
             _print_pending_decisions(rows, limit, translate)
             if not overview.has_requests and not overview.is_closed:
                 click.echo("The term has no requests yet. Import them with: aulario import FILE")
+        if at is None:
+            print_import_lines(cluster, history, term, faculty_id)
 
 
 def _print_heading(overview: Overview, output: str, translate: Translations) -> None:

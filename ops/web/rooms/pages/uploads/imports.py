@@ -279,7 +279,9 @@ class _ImportPages:
             return render_template(request, "rooms/import_preview.html", job=job, is_busy=True)
         person = current_user(request)
         rooms = {cell.room.id for cell in self._map_builder.get_room_map(job.term).cells}
-        view = ImportView(job, self._config, self._follower, rooms, person, translations_for(request))
+        translate = translations_for(request)
+        view = ImportView(job, self._config, self._follower, rooms, person, translate)
+        week_numbers = job.review and build_week_numbers_question(job.parsed_file, job.review.same_file_form, translate)
         return render_template(
             request,
             "rooms/import_preview.html",
@@ -288,7 +290,7 @@ class _ImportPages:
             is_operator=operator_principal(person) is not None,
             no_keys=", ".join(_forbidden_faculties(job, self._config, person)),
             **view.values(),
-            week_numbers=job.review and build_week_numbers_question(job.parsed_file, job.review.same_file_form),
+            week_numbers=week_numbers,
             schedule_url=self._schedule_url(job.term),
             publishing_url=publishing_url(self._follower.history, job.term),
         )
@@ -315,7 +317,7 @@ class _ImportPages:
         if job.review and _changes_reading(fields, job.review):
             return await self._read_file_again(request, job.review, fields)
         choices = _read_file_choices(job.file_choices if "vista" in fields else FileChoices(), fields)
-        if choices.keeps_rooms != job.file_choices.keeps_rooms:  # a second reading must not block the event loop
+        if choices != job.file_choices:  # a second reading must not block the event loop
             await run_in_threadpool(job.file_with_room_choice, choices)
         await job.wait_for_preview()
         preview_url = request.url.path + answered_row_fragment(str(fields.get(BUTTON_FIELD, "")))
@@ -448,7 +450,7 @@ def _read_file_choices(choices: FileChoices, fields: FormData) -> FileChoices:
     keeps_rooms = fields.get("aulas") == "conservar"
     combines = fields.get("juntos") == "1"
     if _has_boxes(fields, "elegidas"):
-        return FileChoices(keeps_rooms, combines, "choques" in fields)
+        return FileChoices(keeps_rooms, combines, "choques" in fields, "todas_aulas" in fields)
     if "juntos" in fields:
         choices = choices._replace(combines_sections=combines, combines_clashes=combines)
     return choices._replace(keeps_rooms=keeps_rooms) if "aulas" in fields else choices
