@@ -338,7 +338,8 @@ class ListPreview(NamedTuple):
     @property
     def changed_faculties(self) -> set[int]:
         """The ids of the faculties whose existing requests the import changes or releases."""
-        faculty_ids = {allocation.faculty_id for row in self.changed_rows for allocation in row.former}
+        applied_rows = [row for row in self.changed_rows if not row.is_refused]
+        faculty_ids = {allocation.faculty_id for row in applied_rows for allocation in row.former}
         for step in self.steps:
             if isinstance(step, ReplacementStep):
                 faculty_ids.update(part.wish.faculty_id for part in step.parts if not part.wish.line)  # it has no row
