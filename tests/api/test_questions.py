@@ -83,8 +83,8 @@ def test_invalid_calls_change_nothing(api, asked, operator):
     assert answer(api, drama | {"id": "unknown"}, "mine", operator).status == 404
     assert answer(api, drama, "mine", api.reader).status == 403
     assert api.call("GET", "/questions?term=unknown").status == 404
-    for role in ("visitor", "requester"):
-        token = api.run("web", "token", "new", f"{asked.name}-{role}@example.edu", "--as", role).strip()
+    for role, name in (("visitor", asked.name), ("requester", f"{asked.name}@example.edu")):
+        token = api.run("web", "token", "new", name, "--as", role).strip()
         assert api.call("GET", f"/questions?term={asked.name}", token=token).status == 403
         assert answer(api, drama, "mine", token).status == 403
     assert asked.asked_sections() == ALL

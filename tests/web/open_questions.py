@@ -10,7 +10,7 @@ FIRST_LIST = {
     "Botany": "2,Botany,1,20,Tu 8-10,{term}-S",
     "Chemistry": "1,Chemistry,1,20,We 8-10,{term}-S",
     "Drama": "1,Drama,1,20,Th 8-10,{term}-S",
-    "Law": "2,Law,1,20,We 8-10,{term}-L",
+    "Law": "2,Law,1,20,We 9-11,{term}-L",
 }
 CHANGED_LIST = FIRST_LIST | {
     "Art": "1,Art,1,45,Mo 8-10,{term}-S",

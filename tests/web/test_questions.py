@@ -71,8 +71,8 @@ def test_start_page_shows_both_values_and_the_buttons_of_each_cause(browse, aske
 
 
 def test_room_that_does_not_suit_the_class_is_not_waited_for(browse, asked):
-    asked.send(CHANGED_LIST | {"Law": "2,Law,1,50,We 8-10,{term}-L"})
-    asked.send(CHANGED_LIST | {"Law": "2,Law,1,50,We 8-10,{term}-S"})
+    asked.send(CHANGED_LIST | {"Law": "2,Law,1,50,We 9-11,{term}-L"})
+    asked.send(CHANGED_LIST | {"Law": "2,Law,1,50,We 9-11,{term}-S"})
     law = question(start_page(browse, asked), "Law 1")
     assert f"{asked.name}-S does not suit this class" in law.text()
     assert law.texts("button") == ["Keep mine"]
@@ -123,7 +123,7 @@ def test_answer_to_a_question_that_has_changed_is_refused(browse, asked):
 
 
 def test_new_dates_of_the_term_do_not_prevent_an_answer(site, browse, asked):
-    site.run("term", "dates", asked.name, "2026-08-31", "2026-12-11", "--yes")
+    site.run("term", "dates", asked.name, "2026-08-31", "2026-12-11")
     page = start_page(browse, asked)
     press(page, question(page, "Art 1"), "Keep mine")
     assert asked.asked_sections() == ALL[1:]

@@ -9,6 +9,7 @@ from msgspec import Meta
 
 from es.name_validation import normalize_nfc
 from nodes.rooms.clients.operator_client import correction_request
+from nodes.rooms.wire.schema import TermChangeReply
 from ops.config.time_zone import current_moment
 from ops.services.imports.question_records import Settlement, build_settlement
 from ops.services.imports.questions import StaleAnswer, attempt_to_answer, plan_answer
@@ -46,7 +47,9 @@ async def answer_question(call: Call, parameters: RequestPath, body: QuestionAns
             plan.raise_unless_applied(reply.receipt)
     except StaleAnswer as error:
         raise ApiError(409, str(error), code=OVERTAKEN, field=error.field) from None
-    receipt = to_api_receipt(require_result(reply).receipt)
+    result = require_result(reply)
+    assert isinstance(result, TermChangeReply), "a correction is either applied or refused"
+    receipt = to_api_receipt(result.receipt)
     assert receipt is not None, "an answer always changes its booking's origin"
     await wait_until_readable(api, receipt.seq)
     return build_settlement(api.history, key, receipt)
