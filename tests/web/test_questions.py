@@ -129,6 +129,18 @@ def test_new_dates_of_the_term_do_not_prevent_an_answer(site, browse, asked):
     assert asked.asked_sections() == ALL[1:]
 
 
+def test_long_list_is_folded_and_an_answer_returns_to_its_page(browse, asked, monkeypatch):
+    monkeypatch.setattr("ops.web.views.questions.FOLDED_ROWS", 1)
+    monkeypatch.setattr("ops.web.views.questions.PAGE_ROWS", 2)
+    page = start_page(browse, asked)
+    assert page.count(".question") == 1
+    page.click("and 3 more")
+    page.click(page.find("#row_not_applied [rel=next]"))
+    answered, remaining = page.texts(".question a[id]")
+    page.click(question(page, answered).find_all("button")[0])
+    assert page.texts(".question a[id]") == [remaining]
+
+
 def test_booking_page_shows_the_question_and_still_offers_to_undo_the_edit(browse, asked):
     page = start_page(browse, asked)
     page.click(question(page, "Art 1").link("Art 1"))
@@ -177,6 +189,16 @@ def test_preview_applies_one_answer_and_asks_about_the_one_that_was_taken_back(b
     page.submit()
     assert changed.allocation("Botany")["hours"] == ["TU 12:00-14:00"]
     assert changed.asked_sections() == ["Art 1", "Chemistry 1", "Drama 1"]
+
+
+def test_preview_lets_the_list_win_a_conflict_that_no_booking_can_hold(site, browse, changed):
+    site.run("release", changed.allocation("Botany")["transaction_id"], "--faculty", 2, "--reason", "cancelled")
+    page = upload(browse, changed)
+    assert preview_row(page, "Botany 1").texts("button") == ["Use the list's"]
+    for label in ("Use the list's", "Take back", "Use the list's"):
+        press(page, preview_row(page, "Botany 1"), label)
+    page.submit()
+    assert changed.allocation("Botany")["hours"] == ["TU 12:00-14:00"]
 
 
 def test_preview_is_shown_again_if_an_answered_booking_has_changed(browse, changed):

@@ -8,6 +8,7 @@ from typing import Any, Final, NamedTuple
 from starlette.requests import Request
 
 from ops.config.time_zone import current_moment
+from ops.services.imports.permissions import may_change_faculty
 from ops.services.imports.question_summaries import QuestionDescriber, QuestionSummary
 from ops.services.imports.questions import (
     OpenQuestion,
@@ -18,7 +19,6 @@ from ops.services.imports.questions import (
     open_questions,
 )
 from ops.text.translations import Translations
-from ops.web.actions.permissions import principal_for_faculty
 from ops.web.server import translations_for
 from ops.web.sessions import signed_in_user
 from ops.web.views.links import request_url, undo_url
@@ -83,10 +83,10 @@ def booking_question_context(request: Request, history: RequestHistory, booking:
 
 
 def _build_rows(request: Request, history: RequestHistory, questions: Sequence[OpenQuestion]) -> list[QuestionRow]:
-    person = signed_in_user(request)
+    actor = signed_in_user(request).actor
     describer = QuestionDescriber(history, current_moment(), translations_for(request))
     return [
-        QuestionRow(describer.summarize(asked), principal_for_faculty(person, asked.booking.faculty_id) is not None)
+        QuestionRow(describer.summarize(asked), may_change_faculty(actor, asked.booking.faculty_id))
         for asked in questions
     ]
 
@@ -98,7 +98,7 @@ def _find_answer_note(request: Request, history: RequestHistory) -> AnswerNote |
     if booking is None or not booking.revision_seqs:
         return None
     step = booking.step_at(booking.revision_seqs[-1])
-    if not is_answer(step) or principal_for_faculty(signed_in_user(request), booking.faculty_id) is None:
+    if not is_answer(step) or not may_change_faculty(signed_in_user(request).actor, booking.faculty_id):
         return None
     effect = _answer_in_words(booking, translations_for(request))
     return AnswerNote(booking.number, effect, undo_url(step.seq, request_url(booking.number)))

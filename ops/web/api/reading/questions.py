@@ -20,12 +20,12 @@ class QuestionFilters(Input):
     faculty: Annotated[int, Meta(ge=1, le=ID_MAX)] | None = None
 
 
-class QuestionList(Struct):
+class TermQuestions(Struct):
     term: str
     questions: list[QuestionRecord]
 
 
-async def list_questions(call: Call, parameters: QuestionFilters) -> QuestionList:
+async def list_questions(call: Call, parameters: QuestionFilters) -> TermQuestions:
     """List a term's rows that imports did not apply, and that need a decision.
 
     A faculty's token gets only that faculty's.
@@ -34,7 +34,7 @@ async def list_questions(call: Call, parameters: QuestionFilters) -> QuestionLis
     term = api.term(parameters.term)
     if parameters.faculty not in (None, *api.config.faculty_names()):
         raise not_found_error("faculty", parameters.faculty)
-    return QuestionList(term, list_question_records(api.history, term, parameters.faculty, call.person.reader))
+    return TermQuestions(term, list_question_records(api.history, term, parameters.faculty, call.person.reader))
 
 
 ENDPOINTS: Final = (Endpoint("GET", "/questions", list_questions, errors=(404,)),)
