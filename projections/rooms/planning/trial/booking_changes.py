@@ -17,7 +17,7 @@ from projections.rooms.commands import (
 from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.origin import Origin
-from projections.rooms.domain.periods import ALWAYS, NEVER, Times
+from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
 from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.planning.matching.list_comparison import Conflict, ListComparison
 from projections.rooms.planning.matching.row_changes import FACULTY, ROOM, ROOMS, TIMES, FieldChange
@@ -25,12 +25,8 @@ from projections.rooms.planning.preview_results import ListPreview, PreviewRow, 
 from projections.rooms.planning.term_bookings import MeetingsByBooking, SupersededAllocation
 from projections.rooms.planning.trial.amendment_batches import RowAmendment, amend_in_batches
 from projections.rooms.planning.trial.dry_run import NO_CORRECTION, DryRun
-from projections.rooms.planning.trial.kept_rooms import (
-    NamedRoomMove,
-    change_rooms,
-    return_to_chosen_rooms,
-    return_to_former_rooms,
-)
+from projections.rooms.planning.trial.former_rooms import restore_rooms
+from projections.rooms.planning.trial.kept_rooms import NamedRoomMove, change_rooms
 from projections.rooms.planning.trial.nearly_free_changes import amend_around_dates, move_where_free
 from projections.rooms.planning.trial.replacements import (
     OTHER_PART_REFUSED,
@@ -312,9 +308,10 @@ class BookingChanges:
             self._rows[index] = row._replace(seq=0, is_returning=index in self._released)
             self._apply_listed_enrollment(index)
             self._displaced.append(index)
-            self._unseated[row.wish.key] = ALWAYS
             if moves_at_once:  # before a later replacement takes the room
                 staying = self._return_to_former_rooms(index)
+            chosen_rooms = self._dry_run.booking(*row.wish.key).rooms_during(staying)
+            self._unseated[row.wish.key] = ALWAYS - union(chosen_rooms.values())
         if row.original is not None or not self._follows_named_room(index):
             return
         if not staying:
@@ -367,13 +364,10 @@ class BookingChanges:
         old_states = [self._before[each.transaction_id] for each in row.replaced_allocations]
         old_states += self._released.get(index, ())
         chosen = self._inherited[index].chosen_rooms if index in self._inherited else frozenset()
-        corrections, staying = return_to_chosen_rooms(self._dry_run, self._term, row, old_states, chosen)
+        corrections, staying = restore_rooms(
+            self._dry_run, self._term, row, old_states, chosen, follows_named_room=self._follows_named_room(index)
+        )
         self._steps += corrections
-        rooms = {room.id for room in self._dry_run.booking(*row.wish.key).rooms_during(ALWAYS - staying)}
-        if rooms and not (row.wish.room in rooms and self._follows_named_room(index)):
-            # The other meetings follow a predecessor that was not moved, if there is one.
-            old_states.sort(key=lambda old: any(room.id in chosen for room in old.rooms_during(ALWAYS)))
-            self._steps += return_to_former_rooms(self._dry_run, self._term, row, old_states, staying)
         return staying
 
     def _change_rooms(self) -> None:
@@ -385,7 +379,11 @@ class BookingChanges:
                 move = self._moves[index]
                 # A newly named room may also be free for the meetings that have none, or a substitute.
                 if self._books_around_dates and move.amendment.origin:
-                    self._move_where_free(index, move._replace(amendment=Amendment(*move.request.key)))
+                    # The old room is gone now. Without `only_from`, meetings that were moved by hand would follow.
+                    only_from = move.only_from and move.room
+                    self._move_where_free(
+                        index, NamedRoomMove(move.request, move.room, Amendment(*move.request.key), only_from)
+                    )
                 self._finish_move(index)
 
     def _finish_move(self, index: int) -> None:

@@ -88,6 +88,33 @@ def test_edits_survive_a_second_absence_and_the_undo_of_a_return(office):
     assert timetable(office) == before
 
 
+def test_parallel_groups_return_with_their_own_edits(office):
+    groups = row("Art", "Mo 8-10", "Small") + row("Art", "Mo 8-10", "Medium")
+    send(office, groups + LAW)
+    office.run("change", office.results[0]["transaction_id"], "--seats", 28)
+    before = timetable(office)
+    send(office, LAW)
+    send(office, groups + LAW)
+    assert sorted(timetable(office)) == sorted(before)
+
+
+def test_returning_row_keeps_a_small_room_that_was_chosen(office):
+    art = row("Art", "Mo 8-10", "Medium", 45)
+    send(office, art + LAW)
+    office.run("room", "move", "Medium", "Small", "--when", "Mo 8-10", "--reason", "ramp")
+    send(office, LAW)
+    send(office, art + LAW)
+    assert rooms(office) == {"Small"}
+
+
+def test_returning_row_that_names_no_room_gets_its_former_one(office):
+    art = row("Art", "Mo 8-10", "")
+    send(office, row("Bio", "Mo 8-10", "Small") + art + LAW)
+    send(office, LAW)
+    send(office, art + LAW)
+    assert rooms(office) == {"Medium"}
+
+
 def test_returning_row_whose_room_was_taken_keeps_its_other_edits(office):
     art = row("Art", "Mo We 8-10", "Small")
     send(office, art + LAW)
@@ -182,13 +209,44 @@ def test_section_that_leaves_for_other_times_takes_neither_room_nor_enrollment(o
     assert (sizes(office, "Bio"), rooms(office, "Bio")) == ({10}, {"Small"})
 
 
-@pytest.mark.parametrize(("edit", "field"), [("title", "details.title"), ("room_of_one_date", "room")])
-def test_other_edits_stop_a_division_and_are_named(office, edit, field):
+def test_class_that_moves_with_another_partner_keeps_its_enrollment(office):
+    send(office, row("Art", "Mo 8-10", "Small", 10) + row("Bio", "Mo 8-10", "Small", 10))
+    office.change("Art", "--seats", 28)
+    send(office, row("Art", "Tu 8-10", "Small", 10) + row("Law", "Tu 8-10", "Small", 10))
+    assert (office.times("Art", 2), sizes(office)) == (["Tu 8"], {28})
+
+
+def test_rescheduled_meeting_passes_to_only_one_of_two_parallel_parts(office):
+    send(office, row("Art", "Mo We 8-10", "Small"))
+    EDITS["reschedule"](office)
+    send(office, row("Art", "Mo We 9-11", "Small") + row("Art", "Mo We 9-11", "Medium"))
+    assert office.times("Art", 5) == ["Mo 9", "We 9", "We 9", "Fr 14"]
+
+
+def test_section_that_stays_keeps_the_enrollment_of_a_list_without_any(office):
+    header = "Course,Section,Hours,Room\n"
+    office.send("Art,1,Mo 8-10,Small\nBio,1,Mo 8-10,Small\n", *NIGHTLY, header=header)
+    office.change("Art", "--seats", 28)
+    assert office.send("Art,1,Mo 8-10,Small\nBio,1,Tu 8-10,Small\n", *NIGHTLY, header=header) == ["changed"] * 2
+    assert (sizes(office), sizes(office, "Bio")) == ({28}, {0})
+
+
+def test_divided_section_keeps_the_room_of_one_date(office):
     old, new = REGROUPINGS["divided"]
     send(office, old)
+    OTHER_EDITS["room_of_one_date"](office)
+    assert send(office, new) == ["changed"] * 2
+    assert [office.rooms("Art", each) for each in (day(7), day(8), day(8, "We"))] == [["Small"], ["Large"], ["Medium"]]
+
+
+@pytest.mark.parametrize(("edit", "field"), [("title", "details.title"), ("room_of_one_date", "room")])
+def test_other_edits_stop_the_split_of_a_class_and_are_named(office, edit, field):
+    cross_listed = REGROUPINGS["cross_listed"][1]
+    send(office, cross_listed)
     OTHER_EDITS[edit](office)
     before = timetable(office)
-    assert send(office, new) == ["conflicting"] * 2
+    split = row("Art", "Mo We 8-10", "Small") + row("Bio", "Mo We 8-10", "Medium", 5)
+    assert send(office, split) == ["conflicting"] * 2
     assert timetable(office) == before
     assert [change["field"] for change in office.results[0]["changes"] if change["conflict"]] == [field]
 
