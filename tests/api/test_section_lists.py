@@ -12,6 +12,7 @@ from ops.lists.requests import TermDetails, read_list
 from ops.services.imports.list_import import ListImport
 from ops.services.imports.section_import import SectionsToImport
 from ops.services.imports.section_list_parser import Section, parse_section_list
+from ops.text.reasons import ROW_NOT_APPLIED
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import ApiError
 from ops.web.api.writing import section_import_endpoint
@@ -131,7 +132,9 @@ def test_changed_rows_amend_their_requests_and_only_absent_sections_are_missing(
                 "released": False,
             },
         ]
-    assert [event["type"] for event in writer.events_after(before)] == ["ImportStarted", "Corrected"]
+    events = writer.events_after(before)
+    assert [event["type"] for event in events] == ["ImportStarted", "Corrected", "Corrected"]
+    assert events[-1]["body"]["reason"] == ROW_NOT_APPLIED
 
     [added] = writer.send_list([row("Chemistry", "We 14-16")], "?keep=true", token=program_token)["sections"]
     assert added["status"] == "ACCEPTED" and added["transaction_id"] != first[2]["transaction_id"]

@@ -386,7 +386,7 @@ def test_conflicts_and_missing_rows_are_decided_on_the_preview(site, browse, che
     upload("Arte;A;20;Lu 8-10;Norte;102", "Coro;A;20;Ma 8-10;Norte;102", "Latín;A;20;Mi 8-10;Norte;101")
     send(page, "Reservar aula para 3 grupos")
     for program in ("Arte", "Coro"):
-        site.run("request", "--change", allocations()[program]["transaction_id"], "--seats", 62)
+        site.run("request", "--change", allocations()[program]["transaction_id"], "--seats", 15)
 
     upload("Arte;A;25;Lu 8-10;Norte;102", "Coro;A;25;Ma 8-10;Norte;102")
     assert page.texts("#changes .kind") == ["conflicto", "conflicto"]
@@ -399,4 +399,4 @@ def test_conflicts_and_missing_rows_are_decided_on_the_preview(site, browse, che
     send(page, "Modificar un grupo y liberar una reserva")
     assert set(allocations()) == {"Arte", "Coro"}
     upload("Arte;A;25;Lu 8-10;Norte;102", "Coro;A;25;Ma 8-10;Norte;102")
-    assert re.search("Arte A.*62 → 25", page.text("#changes tbody tr"))
+    assert re.search("Arte A.*15 → 25", page.text("#changes tbody tr"))

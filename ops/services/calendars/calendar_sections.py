@@ -179,8 +179,6 @@ def _program_names(booking: Booking) -> set[str]:
 
 def _build_calendar_section(booking: Booking) -> CalendarSection:
     steps = [step for step in booking.timeline(with_term_changes=True) if step.seq >= booking.answered_seq]
-    # A new revision number would make calendar applications report a change.
-    steps = [step for step in steps if not (step.kind == "Corrected" and step.changes_only_question)]
     zone_seqs = [seq for seq, _ in booking.history.directory.earlier_time_zones if seq > booking.number]
     zone_changed_us = booking.history.ts_us(zone_seqs[-1]) if zone_seqs else 0
 

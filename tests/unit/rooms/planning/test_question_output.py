@@ -12,6 +12,8 @@ from ops.services.calendars.calendar_sections import PERSON, ROOM, select_feed_s
 from ops.text.translations import get_translations
 from ops.web.views.own_bookings import timeline_entries
 from ops.web.views.personal_week import PersonalWeek
+from projections.rooms.history.export import EventExporter
+from projections.rooms.queries.allocations_from_export import AllocationsFromExport
 from projections.rooms.queries.notices import find_notices
 from projections.rooms.queries.visibility import Reader
 from tests.laws.campus import TERM, run_command
@@ -108,6 +110,12 @@ def test_question_does_not_mark_an_allocation_as_corrected(office):
     office.send(art("Th 8-10"), *KEEP)
     assert office.questions()
     assert run_command("allocations", "-o", "json").rows == allocations
+    exporter = EventExporter()
+    exported = AllocationsFromExport()
+    for batch in office.campus.driver.batches:
+        for event in exporter.export_batch(batch):
+            exported.apply_event(event)
+    assert [allocation.corrected for allocation in exported.all()] == [None, None]
 
 
 def test_question_and_answer_are_no_news(edited, tmp_path):
@@ -134,3 +142,8 @@ def test_question_and_answer_are_no_news(edited, tmp_path):
         assert find_notices(history, seq, seq) == {}
         assert site.announcements() == {}
         assert what_people_see() == before
+
+    edited.change("Art", "--when", "Mo 10-12")
+    seq = edited.campus.history.seq
+    assert find_notices(edited.campus.history, seq, seq) and site.announcements()
+    assert what_people_see()[0] != before[0]
