@@ -64,7 +64,7 @@ def test_conflict_is_a_question_and_names_both_values(enrollment_conflict):
     office = enrollment_conflict
     assert office.questions() == [("Art 1", "corrected", "seats")]
     assert office.status == 1
-    assert "enrollment stays 25, because it was changed by hand; the list has 45" in str(office.results)
+    assert "keeps its enrollment, 25, because of a change by hand; the list has 45" in str(office.results)
 
 
 def test_question_alone_starts_no_import(office):

@@ -9,8 +9,7 @@ import pytest
 
 from tests.laws.campus import run_command
 from tests.laws.memory_server import crashing_after
-from tests.unit.rooms.planning.office import Office, day
-from tests.unit.rooms.planning.test_inherited_edits import (
+from tests.unit.rooms.planning.edited_sections import (
     ACCOUNTS,
     EDITS,
     LAW,
@@ -21,6 +20,7 @@ from tests.unit.rooms.planning.test_inherited_edits import (
     send,
     timetable,
 )
+from tests.unit.rooms.planning.office import Office, day
 
 ART = row("Art", "Mo We 8-10", "Small")
 DIVIDED = REGROUPINGS["divided"][1]

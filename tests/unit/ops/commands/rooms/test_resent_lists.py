@@ -114,12 +114,11 @@ def test_cancelled_date_passes_to_its_own_part_even_after_a_crash(calls):
     assert (week(), len(meetings())) == (["Art Thu Medium"], 11)
 
 
-def test_room_changed_for_one_date_stops_every_part():
+def test_room_changed_for_one_date_passes_to_its_part():
     send(WHOLE, KEEP)
     by_hand("room", "move", "Small", "Large", "--on", "2035-09-10", "--reason", "guest")
-    assert changes(DIVIDED, KEEP, COMPLETE) == ["conflicting"] * 2
-    assert week() == ["Art Mon Large", "Art Thu Small"]
-    assert changes(DIVIDED, KEEP, "--replace") == ["changed"] * 2
+    assert changes(DIVIDED, KEEP, COMPLETE) == ["changed"] * 2
+    assert week() == ["Art Mon Large", "Art Thu Medium"]
 
 
 def test_refused_part_leaves_the_old_booking_alone(campus):
