@@ -128,7 +128,7 @@ def plan_answer(
         command = command._replace(changes=changes, exact=True)
         origin = origin._replace(room=asked.question.listed[0].room)
         remaining.remove(ROOM)
-    origin = with_question(origin, asked.question._replace(answer=answer) if remaining else None)
+    origin = with_question(origin, asked.question.with_answer(answer, remaining) if remaining else None)
     command = command._replace(amendments=(amendment._replace(origin=origin.to_stored()),))
     command = CorrectionScope.from_now().apply_to_command(command, booking.calendar, amends=True)
     notes = (Note("questions.next_import"),) if answer == USE_LIST and remaining else ()

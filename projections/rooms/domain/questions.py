@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Collection
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.origin import ANSWER, PERSONAL_DIGESTS, QUESTION, Origin
@@ -47,6 +48,14 @@ class Question(NamedTuple):
     @property
     def row_digests(self) -> list[str]:
         return dict(self.digests).get(WHOLE_ROWS, "").split()
+
+    def with_answer(self, answer: str, fields: Collection[str]) -> Question:
+        """Answer for these fields only. The next import compares the others like any changed field."""
+        return self._replace(
+            digests=tuple(pair for pair in self.digests if pair[0] in fields),
+            personal_digests=tuple(pair for pair in self.personal_digests if pair[0] in fields),
+            answer=answer,
+        )
 
     def to_stored(self) -> NamedTexts:
         """Return the value of `Origin.question`."""

@@ -125,6 +125,18 @@ def test_listed_hours_apply_with_the_next_import_and_another_conflict_is_a_new_q
     assert office.questions() == [("Art 1", "corrected", "seats")]
 
 
+def test_answer_does_not_cover_a_field_that_was_no_longer_shown(office):
+    office.send(art(), *KEEP)
+    office.change("Art", "--when", "Tu 8-10")
+    office.change("Art", "--seats", 25)
+    office.send(art("We 8-10", students=28), *KEEP)
+    office.run("room", "undo", "--reason", "mistake")
+    assert office.questions() == [("Art 1", "corrected", "hours")]
+    settle(office, "--keep-mine")
+    office.send(art("We 8-10", students=28), *KEEP)
+    assert (office.times("Art", 2), sizes(office)) == (["Tu 8"], {28})
+
+
 def test_later_edit_voids_the_answer_for_the_list(hours_conflict):
     office = hours_conflict
     settle(office, "--use-list")
