@@ -18,6 +18,7 @@ QUESTION = Question(
     ("edited_room", "2029-02-03 16:00-18:00"),
     USE_LIST,
     "corrected",
+    ("Art 02",),
 )
 
 

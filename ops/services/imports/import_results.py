@@ -348,6 +348,9 @@ class ImportReport:
             yield translate("imports.notes.returning")
         if first.is_kept:
             yield translate("imports.notes.kept")
+        if first.unbooked:
+            names = join_with_and(first.unbooked, translate)
+            yield translate("imports.notes.unbooked", names=names, count=len(first.unbooked))
         if first.has_other_features:
             yield translate("imports.notes.other_features")
         if first.has_other_room:

@@ -9,6 +9,7 @@ from typing import NamedTuple
 from ops.services.imports.question_values import ComparedValue, compare_values
 from ops.services.imports.questions import OpenQuestion, can_use_list, coming_times, is_free_room, is_suitable_room
 from ops.text.dates import meeting_in_words
+from ops.text.meeting_times import join_with_and
 from ops.text.translations import Translations
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.questions import NO_FREE_ROOM, WHOLE_ROWS, Question
@@ -61,6 +62,14 @@ class QuestionDescriber:
 
     def describe_choices(self, question: Question, booking: Booking | None) -> AnswerChoices:
         """`booking` is None in a preview if the import has yet to make the booking that will hold the question."""
+        choices = self._describe_cause(question, booking)
+        if not question.unbooked:
+            return choices
+        names = join_with_and(question.unbooked, self._translate)
+        warning = self._translate("questions.unbooked", names=names, count=len(question.unbooked))
+        return choices._replace(reason=f"{choices.reason} {warning}")
+
+    def _describe_cause(self, question: Question, booking: Booking | None) -> AnswerChoices:
         translate = self._translate
         causes = translate.table("questions.causes")
         reason = causes.get(question.cause, causes["other"])

@@ -13,6 +13,7 @@ from projections.rooms.domain.questions import Question
 from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.planning.matching.comparison_results import Conflict
 from projections.rooms.planning.term_bookings import RoomSources
 
 
@@ -101,7 +102,8 @@ def _after_import(sources: RoomSources, step: BookingStep) -> RoomSources:
         given |= rooms & {named_room}  # a row that names the room of a move by hand ends that edit
         is_outgrown = False
         question = Question.of(step.before.origin)
-        if question is not None and question.overruled_cause:  # the named room was chosen, but is still taken
+        # Someone has chosen the named room over the move by hand, and waits for it.
+        if question is not None and question.overruled_cause and question.cause == Conflict.ROOM_UNAVAILABLE:
             sources = sources._replace(by_hand=frozenset())
     elif named_room is not None and named_room in old_rooms:
         seats = step.after.term.catalog_at(step.seq).rooms[named_room].seats

@@ -27,6 +27,7 @@ class Question(NamedTuple):
     - `violation`: for a stopped section, the rule that its rows would break, and the meeting
     - `answer`: KEEP_MINE or USE_LIST, until the next import has acted on it
     - `overruled_cause`: the cause of an earlier question that got USE_LIST, if the values then met this obstacle
+    - `unbooked`: the first few sections that have no booking as long as the rows are not applied
     """
 
     cause: str
@@ -36,6 +37,7 @@ class Question(NamedTuple):
     violation: tuple[str, ...] = ()
     answer: str = ""
     overruled_cause: str = ""
+    unbooked: tuple[str, ...] = ()
 
     @property
     def lets_list_win(self) -> bool:
@@ -66,6 +68,7 @@ class Question(NamedTuple):
             "listed": [dict(row.to_stored()) for row in self.listed],
             "violation": self.violation,
             "overruled": self.overruled_cause,
+            "unbooked": self.unbooked,
         }
         texts = {
             ANSWER: self.answer,
@@ -93,6 +96,7 @@ class Question(NamedTuple):
                 tuple(map(str, content["violation"])),
                 texts.get(ANSWER, ""),
                 str(content["overruled"]),
+                tuple(map(str, content["unbooked"])),
             )
         except (AttributeError, KeyError, RecursionError, TypeError, ValueError):
             return None

@@ -242,7 +242,9 @@ class ImportPreview:
         rows |= rows_with_clashes(dry_run, open_term, rows, preview.withdrawn_bookings, outcomes, context.history)
         rows |= _rows_with_remaining_conflicts(rows, comparison)
         for index in comparison.answers.kept_rows:
-            rows[index] = rows[index]._replace(is_kept=True)
+            rows[index] = rows[index]._replace(
+                is_kept=True, unbooked=comparison.unbooked_sections([comparison.list_rows[index]])
+            )
         for index, row in enumerate(comparison.rows):
             if row.same_as is not None:
                 rows[index] = _as_cross_listed_member(rows[index].wish, rows[row.same_as])

@@ -63,7 +63,7 @@ class RowQuestion(NamedTuple):
         ("unseated",),
         ("violation",),
         ("elsewhere", "usual_room", "taken_dates", "unplaced", "nearly_free_room"),
-        ("question", "is_kept", "is_replaced_in_part", "is_dismissed", "is_returning"),
+        ("question", "is_kept", "is_replaced_in_part", "is_dismissed", "is_returning", "unbooked"),
     ],
 )
 class PreviewRow(NamedTuple):
@@ -105,6 +105,7 @@ class PreviewRow(NamedTuple):
     is_replaced_in_part: Whether it gets a new booking, although a field of that one is in conflict.
     is_dismissed: Whether it was denied before, and someone has dismissed the denial.
     is_returning: Whether it has returned to its list, and takes over the edits of the booking that was released.
+    unbooked: If it `is_kept`, those of its sections that therefore have no booking.
     """
 
     wish: ImportedRequest
@@ -150,6 +151,7 @@ class PreviewRow(NamedTuple):
     is_replaced_in_part: bool = False
     is_dismissed: bool = False
     is_returning: bool = False
+    unbooked: Sequence[str] = ()
 
     @property
     def request(self) -> ImportedRequest:

@@ -59,7 +59,10 @@ class RowAnswers:
         for booking in bookings if options.changes_bookings else ():
             question = None if booking.outcome.seq in history.void_answers else Question.of(booking.origin)
             question = given.get(booking.request.key, question)
-            if question is None or not booking.is_active:
+            # The fields that were kept also hold for a row that returns after its booking was released.
+            if question is None or not (
+                booking.is_active or (question.answer == KEEP_MINE and not question.row_digests)
+            ):
                 continue
             if question.answer and booking.origin.is_unfinished:  # either answer accepts the booking as it is
                 booking.origin = booking.origin._replace(is_unfinished=False, question=())

@@ -105,11 +105,11 @@ class EditInheritance:
                 edits = edits._replace(conflicts=tuple(self._merger.describe(row, booking, [SEATS], [SEATS])))
 
         chosen = frozenset[str]().union(*map(self.chosen_rooms, classes))
-        if self._names_other_room(row, classes, chosen):
+        if (moved := self._booking_with_contested_room(row, classes, chosen)) is not None:
             if list_wins:
                 chosen = frozenset()
             else:
-                origin = origin._replace(room=classes[0].origin.room)
+                origin = origin._replace(room=moved.origin.room)
                 conflict = FieldChange(ROOM, tuple(sorted(chosen)), (row.origin.room,), is_conflict=True)
                 edits = edits._replace(conflicts=(*edits.conflicts, conflict))
         return with_origin(request, requirements, origin), edits._replace(chosen_rooms=chosen)
@@ -175,11 +175,16 @@ class EditInheritance:
         meetings = self._merger.meetings
         return not meetings(row.origin.times, booking).overlaps(meetings(booking.origin.times, booking))
 
-    def _names_other_room(self, row: ListRow, bookings: Sequence[TermBooking], chosen: frozenset[str]) -> bool:
-        """Return whether both the list and a person have given all these meetings a new room."""
+    def _booking_with_contested_room(
+        self, row: ListRow, bookings: Sequence[TermBooking], chosen: frozenset[str]
+    ) -> TermBooking | None:
+        """Return a booking whose room both the list and a person have changed, if that concerns the whole row."""
         if not chosen or row.origin.room in ("", *chosen):
-            return False
-        return all(self.has_left_named_room(each) and each.origin.room != row.origin.room for each in bookings)
+            return None
+        moved = [each for each in bookings if self.has_left_named_room(each) and each.origin.room != row.origin.room]
+        # The parts of one section have different meetings, and each can keep its room. Joined sections cannot.
+        is_one_section = all(booking.names == row.names for booking in bookings)
+        return moved[0] if moved and (len(moved) == len(bookings) or not is_one_section) else None
 
     def _coming_rooms(self, booking: TermBooking) -> frozenset[str]:
         if booking.is_active:

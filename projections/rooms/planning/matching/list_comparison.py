@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import cached_property
 
 from projections.rooms.commands import Amendment
 from projections.rooms.directory.format_levels import SIXTH_LEVEL
@@ -118,6 +119,7 @@ class ListComparison:
     def _compare(self, requests: Sequence[ImportedRequest]) -> None:
         # Find each row's booking.
         bookings, withdrawn = self._read_bookings(requests)
+        self._bookings = bookings
         exported = _compare_exported_rows(requests, self._state, self._context.exported)
         requests = with_known_spellings(requests, bookings, self._term.name)
         timed_bookings = [booking for booking in bookings if booking.outcome.fit.hours]
@@ -129,7 +131,7 @@ class ListComparison:
         self.list_rows = {row.index: row for row in rows}
         answered_keys = {key for key, _ in self._options.answers}
         questioned = [each for each in bookings if each.origin.question or each.request.key in answered_keys]
-        self.answers = RowAnswers(rows, bookings, self._options, self._context.history)
+        self.answers = RowAnswers(rows, [*bookings, *withdrawn], self._options, self._context.history)
         unfinished = find_unfinished_bookings(bookings, self._outcomes) if self._context.follows_steps else {}
         self._comparer = RowComparer(
             self._term,
@@ -168,6 +170,14 @@ class ListComparison:
         self.remainders = [compared[row.index] for row in remainders]
         self.askable = {booking.request.key: booking for booking in self._find_askable_bookings(bookings)}
         self._find_addressed_bookings(questioned, unfinished)
+
+    def unbooked_sections(self, rows: Sequence[ListRow]) -> tuple[str, ...]:
+        """Return the sections of these rows that had no booking at all before the import."""
+        return tuple(dict.fromkeys(name for row in rows for name in row.names if name not in self._booked_names))
+
+    @cached_property
+    def _booked_names(self) -> set[str]:
+        return {name for booking in self._bookings if booking.is_active for name in booking.names}
 
     def _find_addressed_bookings(
         self, questioned: Sequence[TermBooking], unfinished: Mapping[TermBooking, Sequence[TermBooking]]

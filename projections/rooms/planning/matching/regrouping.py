@@ -263,7 +263,11 @@ def has_edited_meetings(booking: TermBooking, term: Term, since: str) -> bool:
     calendar = week_numbering_calendar(current, term.calendar)
     if booking.outcome.now is None or not current.hours or calendar is None:
         return False
-    has_cancelled = any(str(each.day) >= since for each in Series.of(current, calendar).cancelled_meetings)
+    series = Series.of(current, calendar)
+    # A coming meeting may have been moved to a day that is over.
+    has_cancelled = any(
+        str(each.day) >= since for each in (*series.cancelled_meetings, *series.moved_meetings.values())
+    )
     return has_cancelled or any(day >= since for day, _, _ in {*current.dates} - {*stated_times(current).dates})
 
 

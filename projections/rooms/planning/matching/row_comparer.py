@@ -236,6 +236,8 @@ class RowComparer:
     def _with_edits_of_released_bookings(self, row: ListRow, request: ImportedRequest) -> RowComparison:
         """Let a row that returns to its list take over the edits of the bookings that were released as missing."""
         earlier = self._withdrawn_by_row.get(row.index, ())
+        for booking in earlier:
+            self._keep_answered_fields(row, booking)
         edited = [booking for booking in earlier if self.inheritance.was_released_with_edits(booking)]
         may_correct = self._context.is_operator and self._context.follows_steps and not self._is_term_over
         if not (edited and may_correct and all(map(self.may_amend, edited))):
@@ -245,7 +247,11 @@ class RowComparer:
             return RowComparison(request, former_room=self._term.catalog.ids[min(rooms)] if is_clear else "")
         list_wins = self.list_overrides_booking(row)
         request, edits = self.inheritance.for_returning_row(row, request, edited, list_wins=list_wins)
-        return RowComparison(request, inherited=edits)
+        conflicting = {change.field for change in edits.conflicts}
+        kept = []
+        if len(edited) == 1 and row.names == edited[0].names and not list_wins:
+            kept = [change for change in self._describe_edits(row, edited[0]) if change.field not in conflicting]
+        return RowComparison(request, corrections=kept, inherited=edits)
 
     def _adopt_booking(self, row: ListRow, booking: TermBooking, changes: Sequence[FieldChange]) -> RowComparison:
         """Record in a booking that already has a row's values that it now belongs to this list."""
@@ -260,8 +266,7 @@ class RowComparer:
         the room is among the `conflicts`. The hours are `applied`, and they and the enrollment count as `imported`.
         """
         merger = self._merger
-        if kept := self._answers.kept_fields(row, booking):
-            booking.origin = merger.merged_origin(row, booking, kept)._replace(question=())
+        self._keep_answered_fields(row, booking)
         winning = self._answers.let_row_win(row, booking)
         fields = merger.changed_fields(row, booking)
         may_keep_enrollment = SEATS in fields and SEATS not in winning and not self.list_overrides_booking(row)
@@ -302,6 +307,11 @@ class RowComparer:
             comparison = self.updates.change(row, booking, imported, applied, changes)
         return comparison._replace(conflict=conflict) if conflicts else comparison
 
+    def _keep_answered_fields(self, row: ListRow, booking: TermBooking) -> None:
+        """Make the row's values the base of the fields in which someone has chosen the booking's."""
+        if kept := self._answers.kept_fields(row, booking):
+            booking.origin = self._merger.merged_origin(row, booking, kept)._replace(question=())
+
     def _may_take_exam_from_class_list(self, row: ListRow, booking: TermBooking) -> bool:
         """Return whether an exam has moved to a list of its own. Its old list would otherwise report it as missing."""
         is_exam_beside_classes = booking.origin.is_beside_classes and not booking.was_weekly
@@ -321,12 +331,15 @@ class RowComparer:
         )
 
     def _compare_unchanged(self, row: ListRow, booking: TermBooking) -> RowComparison:
+        postponed = self._merger.postponed_fields(row, booking)
+        return RowComparison(row.request, booking, corrections=self._describe_edits(row, booking), postponed=postponed)
+
+    def _describe_edits(self, row: ListRow, booking: TermBooking) -> list[FieldChange]:
+        """Return the values that were changed by hand, and differ from the row's."""
         merger = self._merger
-        corrections = []
-        if corrected := merger.corrected_fields(booking):
-            corrections = list(merger.describe(row, booking, merger.pending_fields(row, booking, list(corrected))))
-        postponed = merger.postponed_fields(row, booking)
-        return RowComparison(row.request, booking, corrections=corrections, postponed=postponed)
+        if not (corrected := merger.corrected_fields(booking)):
+            return []
+        return list(merger.describe(row, booking, merger.pending_fields(row, booking, list(corrected))))
 
     def _compare_with_ended_request(self, row: ListRow, booking: TermBooking) -> RowComparison:
         """Compare a row with a request that got no rooms, or whose rooms were released by hand."""

@@ -213,7 +213,10 @@ class RowMerger(RowDifferences):
         if FACULTY in fields:
             yield FieldChange(FACULTY, booking.request.faculty_id, row.request.faculty_id)
         if SEATS in fields:
-            seats = next(iter(self._replaced_enrollments(row, booking)), current.seats)
+            enrollments = self._replaced_enrollments(row, booking)
+            if SEATS in conflicts:  # show the number that was set by hand, even if only one date has it
+                enrollments.sort(key=lambda seats: seats == booking.origin.seats)
+            seats = next(iter(enrollments), current.seats)
             yield FieldChange(SEATS, seats, requirements.seats, SEATS in conflicts)
         if HOURS in fields or DATES in fields:
             old = self._regular_times(booking)

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from functools import partial
 
-from projections.rooms.commands import Change, CorrectPlacements
+from projections.rooms.commands import Change, CorrectPlacements, PlacementChange
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.enrollments import meetings_by_enrollment
 from projections.rooms.domain.meeting_times import spans_of
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
-from projections.rooms.domain.placements import whole_meetings
+from projections.rooms.domain.placements import meeting_periods, whole_meetings
 from projections.rooms.domain.predecessors import find_predecessors, successors_of
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.matching.row_changes import ROOMS
@@ -96,11 +96,27 @@ def _return_to_chosen_rooms(
         if dry_run.booking(*row.wish.key).rooms_during(new.meetings & coming).keys() == whole.keys():
             return corrections, ALWAYS
     corrections += move(targets)
+    corrections += _place_roomless_meetings(dry_run, term, row.wish, targets)
     for span in spans_of(new.requirements.times):  # another part of the section may have the room at some hours
         weekly_targets = {room: times & Times((span,)) for room, times in targets.items()}
         corrections += move(weekly_targets)
     moved = dry_run.booking(*row.wish.key)
     return corrections, union(moved.rooms_during(times).get(room, NEVER) for room, times in targets.items())
+
+
+def _place_roomless_meetings(
+    dry_run: DryRun, term: Term, request: ImportedRequest, targets: Mapping[Room, Times]
+) -> list[CorrectPlacements]:
+    """A new booking in a nearly free room has none on the dates on which its predecessor had that room."""
+    new = dry_run.booking(*request.key)
+    roomless = new.meetings - union(times for _, times, _ in new.placements)
+    corrections = []
+    for room, times in targets.items():
+        if times.overlaps(roomless) and is_suitable(room.id, request, term):
+            periods = meeting_periods(new.requirements.times, times & roomless)
+            changes = tuple(PlacementChange(*request.key, "", room.id, *period) for period in periods)
+            corrections.append(NO_CORRECTION._replace(changes=changes))
+    return [correction for correction in corrections if dry_run.apply(term.name, correction) is None]
 
 
 def _may_have_former_rooms(row: PreviewRow, new: BookingState) -> bool:

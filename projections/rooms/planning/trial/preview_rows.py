@@ -67,6 +67,7 @@ class RowPreparer:
             former=self._superseded_allocations(comparison.former),
             changes=comparison.changes,
             conflict=comparison.conflict,
+            corrections=comparison.corrections,
             hand_bookings=self._superseded_allocations(comparison.hand_bookings),
             other_lists=self._superseded_allocations(comparison.other_lists),
         )

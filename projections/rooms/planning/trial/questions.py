@@ -97,8 +97,8 @@ class _QuestionFinder:
         return index if lead is None else lead
 
     def _ask(self, index: int, key: _Key, question: Question) -> None:
-        # Without this, a row that has won but finds no room would have its first conflict again the next night.
-        if question.cause in (NO_FREE_ROOM, Conflict.ROOM_UNAVAILABLE):
+        # Without this, a row that has won but meets another obstacle would get its first question again.
+        if question.cause not in (Conflict.CORRECTED, Conflict.ACCOUNTS_UNKNOWN):
             cause = self._comparison.answers.overruled_causes.get(self._lead_of(index), "")
             question = question._replace(overruled_cause=cause)
         self._asked[index] = RowQuestion(key, question)
@@ -111,7 +111,8 @@ class _QuestionFinder:
         digests = " ".join(sorted(set(map(row_digest, rows))))
         listed = tuple(_shown_values(row, _SHOWN_FIELDS) for row in rows[:_LISTED_ROWS_MAX])
         first = self._rows[indexes[0]]
-        return Question(_cause_of(first), ((WHOLE_ROWS, digests),), listed=listed, violation=_violation_of(first))
+        question = Question(_cause_of(first), ((WHOLE_ROWS, digests),), listed=listed, violation=_violation_of(first))
+        return question._replace(unbooked=self._comparison.unbooked_sections(rows)[:_LISTED_ROWS_MAX])
 
 
 def _unapplied_fields(merge: FieldMerge, row: PreviewRow) -> list[str]:

@@ -77,6 +77,44 @@ def test_returning_row_that_names_no_room_gets_its_former_one(office):
     assert rooms(office) == {"Medium"}
 
 
+def test_meeting_that_was_held_early_does_not_return_with_its_row(office):
+    art = row("Art", "Mo 8-10", "Small")
+    send(office, art + LAW)
+    office.reschedule("Art", day(5), f"{day(2, 'Fr')} 8-10")
+    office.advance(3)
+    send(office, LAW)
+    send(office, art + LAW)
+    assert [office.times("Art", week) for week in (5, 6)] == [[], ["Mo 8"]]
+
+
+def test_kept_hours_hold_for_a_row_that_leaves_before_the_next_import(office):
+    send(office, row("Art", "Mo 8-10", "Small") + LAW)
+    office.change("Art", "--when", "We 8-10")
+    friday = row("Art", "Fr 8-10", "Small")
+    send(office, friday + LAW)
+    office.run("settle", "Art 1", "--keep-mine")
+    send(office, LAW)
+    assert send(office, friday + LAW) == ["new", "unchanged"]
+    assert office.times("Art", 2) == ["We 8"]
+    assert "times: Wed 8:00–10:00, not Fri" in str(office.results[0]["notes"])
+
+
+def test_section_that_was_moved_and_joins_a_class_in_another_room_is_a_conflict(office):
+    bio = row("Bio", "Tu 8-10", "Medium", 5)
+    send(office, row("Art", "Mo We 8-10", "Small") + bio)
+    EDITS["room"](office)
+    assert send(office, row("Art", "Tu 8-10", "Medium") + bio) == ["conflicting"]
+    assert (rooms(office), office.questions()) == ({"Large"}, [("Art 1", "corrected", "room")])
+
+
+def test_replacement_in_a_nearly_free_room_gets_the_date_that_was_chosen_there(office):
+    art = row("Art", "Mo 8-10", "Small")
+    send(office, art + row("Law", "Mo 8-10", "Medium"))
+    OTHER_EDITS["room_of_one_date"](office)
+    assert send(office, art + row("Bio", "Mo 8-10", "Small", 5) + row("Law", "Mo 8-10", "Medium"))[0] == "changed"
+    assert [office.rooms("Art", day(week)) for week in (7, 8)] == [["Small"], ["Large"]]
+
+
 def test_returning_row_whose_room_was_taken_keeps_its_other_edits(office):
     art = row("Art", "Mo We 8-10", "Small")
     send(office, art + LAW)

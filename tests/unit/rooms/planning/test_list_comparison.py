@@ -41,7 +41,7 @@ def test_unchanged_row_keeps_a_correction_and_writes_nothing(registrar, replaces
     seq = registrar.seq
     registrar.send("Art,A,35,Mo 8-10,", replaces=replaces)
     assert (registrar.seq, registrar.kinds()) == (seq, ["unchanged"])
-    assert registrar.report.rows[0].notes == ["keeps a correction made by hand (enrollment: 62, not 35)"]
+    assert registrar.report.rows[0].notes == ["keeps a value that was set or kept by hand (enrollment: 62, not 35)"]
 
 
 def test_only_the_changed_fields_are_applied(registrar):

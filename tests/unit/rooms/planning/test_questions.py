@@ -226,6 +226,37 @@ def test_stopped_section_follows_its_answer(office, answer, times):
     assert (office.status, office.times("Art", 10), office.questions()) == (0, times, [])
 
 
+def test_list_that_has_won_and_is_then_stopped_keeps_its_second_question(office):
+    office.send(dated("Art", "Mo 8-10") + dated("Art", "We 8-10"))
+    office.change("Art", "--when", "Tu 14-16")
+    office.cancel("Art", day(2, "Tu"))
+    changed = dated("Art", "Mo 10-12") + dated("Art", "We 8-10")
+    office.send(changed)
+    settle(office, "--use-list")
+    office.send(changed)
+    assert [question[1] for question in office.questions()] == ["failed_check"]
+    settle(office, "--use-list")
+    assert office.send(changed) == ["changed"]
+
+
+def test_section_that_stays_without_a_booking_is_named_before_and_after_the_answer(office):
+    office.send(art(), *KEEP)
+    office.change("Art", "--when", "Mo 14-16")
+    rows = art() + ranged("Geo", "Mo 8-10", students=5, room="Small")
+    office.send(rows, *KEEP, "--cross-listed")
+    assert "Geo 1 has no room" in str(run_command("today", "-o", "json").rows)
+    settle(office, "--keep-mine")
+    office.send(rows, *KEEP, "--cross-listed")
+    assert "Geo 1 therefore has no booking" in office.results[0]["notes"]
+
+
+def test_conflict_names_the_enrollment_of_the_edited_date(office):
+    office.send(art())
+    office.change("Art", "--seats", 25, "--on", day(4))
+    office.send(art(students=28))
+    assert "keeps its enrollment, 25," in str(office.results)
+
+
 def test_question_about_an_instructor_stores_no_name(office):
     office.send(art().replace("\n", ",Ana Gil\n"), header=INSTRUCTORS)
     office.change("Art", "--detail", "instructor=Bo Li")

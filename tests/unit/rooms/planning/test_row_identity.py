@@ -258,7 +258,7 @@ def test_row_that_was_placed_by_hand_stays_in_its_list(registrar, values):
     seq = registrar.seq
     registrar.send(rows, LABS, again=True)
     assert (registrar.seq, registrar.kinds()) == (seq, ["unchanged"] * 2)
-    assert "keeps a correction made by hand" in registrar.report.rows[1].notes[0]
+    assert "keeps a value that was set or kept by hand" in registrar.report.rows[1].notes[0]
     second = registrar.place_by_hand(denial, seats=10, hours=parse_meeting_times(["TH 08:00-10:00"]))
     registrar.send("Art,A,80,Mo 8-10,,1", LABS, releases_missing=True)
     assert [section.transaction_id for section in registrar.sections()][1:] == [second.transaction_id]
