@@ -6,8 +6,6 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from ops.config.time_zone import current_moment
-from ops.services.imports.question_summaries import QuestionDescriber
-from ops.services.imports.questions import coming_rooms, open_questions
 from ops.text.translations import Translations
 from projections.rooms.domain.meeting_times import hour_texts
 from projections.rooms.domain.moment import Moment
@@ -21,6 +19,13 @@ def question_rows(
     history: RequestHistory, overview: Overview, faculty_id: int | None, translate: Translations
 ) -> Iterator[dict[str, Any]]:
     """Yield the fields of each open question. `seats`, `hours` and `room` are the booking's, as in every other row."""
+    bookings = history.revised_bookings(overview.term) if overview.term in history.terms else []
+    if not any(booking.has_question for booking in bookings):
+        return
+    # These are slow to import, and most terms have no question.
+    from ops.services.imports.question_summaries import QuestionDescriber
+    from ops.services.imports.questions import coming_rooms, open_questions
+
     now = current_moment()
     if now.day != overview.today:
         now = Moment(overview.today, 0)

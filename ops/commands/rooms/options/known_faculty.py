@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING
 from nodes.config.cluster import ClusterConfig, ConfigError
 from ops.config.cluster_options import ClusterOptions
 from ops.errors import USAGE, ErrorKind, OperationError
-from ops.services.logged_settings import current_configuration
 
 if TYPE_CHECKING:
     from projections.rooms.history.store import RequestHistory
@@ -25,6 +24,8 @@ def require_known_faculty(
     """Like `require_current_faculty`, but also accept a former faculty that has requests in the log."""
     if faculty_id is None or faculty_id in history.faculties:
         return
+    from ops.services.logged_settings import current_configuration  # slow to import, and rarely needed
+
     try:
         config = current_configuration(cluster)
     except (ConfigError, OperationError, PermissionError):

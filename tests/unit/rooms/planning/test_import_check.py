@@ -206,7 +206,7 @@ def test_room_that_a_stopped_section_keeps_can_stop_another(office):
     assert office.times("Drama", 4) == ["Mo 8"]
 
 
-@pytest.mark.parametrize(("is_cancelled", "heading"), [(False, "Conflicting (--replace"), (True, "Conflicting:")])
+@pytest.mark.parametrize(("is_cancelled", "heading"), [(False, "settle; --replace lets"), (True, "aulario settle):")])
 def test_command_suggests_replace_only_if_it_helps(office, is_cancelled, heading):
     office.send(IN_SMALL, "--keep-rooms")
     if is_cancelled:
