@@ -1,0 +1,21 @@
+"""Internal: the name under which pages show a term."""
+
+from __future__ import annotations
+
+from ops.text.dates import date_with_year_in_words
+from ops.text.translations import Translations
+from projections.rooms.queries.years import first_day_in_name, last_day_of_year
+
+
+def term_label(name: str, translate: Translations, *, with_dates: bool = False) -> str:
+    """Return a term's name, or "Between terms" for a year. `with_dates` distinguishes several years in one list."""
+    first = first_day_in_name(name)
+    if first is None:
+        return name
+    if not with_dates:
+        return translate("between_terms.label")
+    return translate(
+        "between_terms.label_with_dates",
+        first=date_with_year_in_words(first, translate),
+        last=date_with_year_in_words(last_day_of_year(first), translate),
+    )
