@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from datetime import date
 from itertools import chain, groupby
 from typing import Final
@@ -62,6 +62,22 @@ def date_range_in_words(first: date, last: date, translate: Translations) -> str
     if first.replace(day=1) == last.replace(day=1):
         return translate("dates.in_month", first=first.day, last=last.day, month=translate(f"months.{first.month}"))
     return translate("dates.range", first=date_in_words(first, translate), last=date_in_words(last, translate))
+
+
+def date_range_with_year_in_words(first: date, last: date, translate: Translations) -> str:
+    """Format an inclusive range: `October 12 to 23, 2037` or `December 19, 2037 to January 17, 2038`."""
+    if first.year == last.year:
+        return translate("today.with_year", date=date_range_in_words(first, last, translate), year=str(last.year))
+    first_text, last_text = date_with_year_in_words(first, translate), date_with_year_in_words(last, translate)
+    return translate("dates.range", first=first_text, last=last_text)
+
+
+def with_dates_in_words(values: Mapping[str, object], translate: Translations) -> dict[str, object]:
+    """Return the values of a message for a page, whose forms do not show ISO dates either."""
+    return {
+        name: date_with_year_in_words(value, translate) if isinstance(value, date) else value
+        for name, value in values.items()
+    }
 
 
 def dates_in_words(dated_times: DatedTimes, translate: Translations) -> str:

@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any, Final
 
-from ops.text.dates import date_in_words
+from ops.text.dates import date_in_words, date_range_with_year_in_words
 from ops.text.meeting_times import hours_in_words, join_with_and
 from ops.text.translations import Translations
 from projections.rooms.commands import DetailedReason, ReasonCode, ReasonValues
@@ -69,6 +69,10 @@ def held_room_in_words(held: HeldRoom, translate: Translations) -> str:
 
 def violation_in_words(rule: str, values: Mapping[str, Any], translate: Translations) -> str:
     """Describe a `RuleViolation` for a page. Its English text names the option of a command instead."""
+    if "open_dates" in values:
+        ranges = [map(parse_date, text.split("..")) for text in values["open_dates"]]
+        texts = [date_range_with_year_in_words(first, last, translate) for first, last in ranges]
+        return translate("between_terms.outside_gaps", count=len(texts), dates="; ".join(texts))
     if rule == term_rules.TERM_NOT_OPEN:
         return translate(f"details.{rule}_{values['open_to']}")
     if rule == term_rules.OUTSIDE_HOURS:

@@ -27,7 +27,7 @@ from nodes.process.version import version
 from ops.cluster.grants.model import ChangeRejected, NoPrimary
 from ops.config.time_zone import is_zone_unknown, zone_name
 from ops.services.errors import Forbidden, InvalidInput, input_error_in_words
-from ops.text.dates import timestamp_in_words
+from ops.text.dates import date_range_with_year_in_words, timestamp_in_words
 from ops.text.term_labels import term_label
 from ops.text.translations import (
     LANGUAGES,
@@ -202,6 +202,7 @@ def render_template(request: Request, template: str, status: int = 200, **values
         clock(us), day(us)   the time of day and the date of a timestamp
         moment(us)           the time of day, with the date unless it is today
         date_and_minute(us)  the date in words, with the hour and minute
+        dated_range(a, b)    a range of dates in words, with the year
         term_label(name)     a term's name, or "Between terms" for a year
         zone                 the name of the time zone; `is_zone_unknown` if it is UTC only by default
         person               the signed-in person (ops.web.authentication.SignedInUser), or None
@@ -223,6 +224,7 @@ def render_template(request: Request, template: str, status: int = 200, **values
         "day": format_local_date,
         "moment": format_date_and_time,
         "date_and_minute": partial(timestamp_in_words, translate=texts),
+        "dated_range": partial(date_range_with_year_in_words, translate=texts),
         "term_label": partial(term_label, translate=texts),
         "zone": zone_name(),
         "is_zone_unknown": is_zone_unknown(),

@@ -27,6 +27,7 @@ from projections.rooms.commands import (
 )
 from projections.rooms.decisions import (
     administration,
+    between_terms,
     corrections,
     open_term,
     reinstatement,
@@ -46,7 +47,7 @@ from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.limits import Quotas
 from projections.rooms.domain.moment import Moment, date_of, log_time_in, zone_name_of
 from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.domain.term_rules import REQUESTER_ROLE
+from projections.rooms.domain.term_rules import OPERATOR_ROLE, REQUESTER_ROLE
 from projections.rooms.event_encoding import with_moment
 from projections.rooms.events import NAME as NAME
 from projections.rooms.policies.base import POLICIES, WHOLE_THEN_MOBILE
@@ -139,6 +140,8 @@ class RoomsMachine:
         if term is not None or (attribution is not None and attribution.role == REQUESTER_ROLE):
             caller = identify_caller(state.directory, command)
             decide = partial(decide_under_rules, state, self.settings, term, caller, moment, self._decide)
+            if term is not None and caller.role != OPERATOR_ROLE and between_terms.is_year(state, term):
+                decide = partial(between_terms.decide_within_gaps, state, term, moment.day, decide)
             stamp_fields = {"role": caller.role, "owner": caller.owner}
         if attribution is None:
             decision = decide(command, now_us)

@@ -14,8 +14,6 @@ from nodes.rooms.wire.schema import OpenRequest
 from tests.web.fall_and_spring import ROOMS, YEAR, add_term, fall_and_spring, terms_of
 from tests.web.requesters import linked_requester
 
-OPEN = "Open the calendar and continue"
-CALENDAR = "August 31, 2026 to August 29, 2027"
 COORDINATOR = "faculty:1", "program:1/*"
 
 
@@ -36,30 +34,24 @@ def open_form(site, day, *principals, **fields):
 
 def book(site, day, **fields):
     page = open_form(site, day, **fields)
-    if page.buttons(OPEN):
-        page.click(OPEN)
     page.submit()
     assert "is booked" in page.text("main")
     return page
 
 
-def test_operator_opens_the_year_once_and_keeps_what_they_typed(site, check_look):
-    page = open_form(site, "2027-01-06")
-    assert f"Open the calendar for {CALENDAR}?" in page.text("#open-year")
-    page.fill("Contact", "Ana <ana@example.edu>")
+def test_only_a_valid_booking_opens_its_year(site, check_look):
+    page = open_form(site, "2027-01-06", titulo="")
+    assert page.text("#count") == "3 suitable rooms are free." and "calendar" not in page.text("main")
     page.press_enter("Title")
-    assert "Nothing was booked" in page.text("#open-year")
     assert terms_of(site) == ["Fall", "Spring"]
-    check_look(site.browse(page.url), "book-open-year")
+    check_look(site.browse(page.url), "book-between-terms")
 
-    page.click(OPEN)
-    assert terms_of(site) == ["Fall", "Spring", YEAR]
-    assert (page.value("Title"), page.value("Contact")) == ("Talk", "Ana <ana@example.edu>")
+    page.fill("Title", "Talk")
     page.submit()
-    assert "Oak is booked" in page.text("main") and f"Calendar for {CALENDAR}" in page.text("main")
+    assert "Oak is booked" in page.text("main")
+    assert terms_of(site) == ["Fall", "Spring", YEAR]
 
     later = open_form(site, "2027-06-15")
-    assert not later.buttons(OPEN)
     later.fill("Date", "2027-02-02")
     later.submit()
     assert later.text(".lead").endswith("Spring")
@@ -70,8 +62,7 @@ def test_series_across_terms_ignores_breaks_and_needs_a_room_that_is_free_in_bot
     book(site, "2026-12-01", aula="Elm")
     book(site, "2027-03-02")
     page = open_form(site, "2026-11-03", titulo="Choir", repetir="semanal", ultimo="2027-03-30")
-    page.click(OPEN)
-    assert "ignores the terms' breaks" in page.text("#year")
+    assert "also meets during the terms' breaks" in page.text("#across-terms")
     assert page.text("#count") == "One suitable room is free."
     check_look(site.browse(page.url), "book-in-year")
     page.submit()
@@ -84,14 +75,13 @@ def test_series_across_terms_ignores_breaks_and_needs_a_room_that_is_free_in_bot
 
 def test_dates_that_no_year_can_take_are_explained_and_open_nothing(site):
     for day, until, message in (
-        ("2027-08-03", "2027-09-28", "End it by 2027-08-29, and make a second booking from 2027-08-30."),
-        ("2207-01-06", "", "more than 5 years ahead"),
-        ("2025-01-06", "", "Choose a later date."),
+        ("2027-08-03", "2027-09-28", "End it by August 29, 2027, and make a second booking from August 30, 2027."),
+        ("2207-01-06", "", "January 6, 2207 is more than 5 years ahead"),
+        ("2025-01-06", "", "January 6, 2025 is not within the term, August 31, 2026 to December 18, 2026. Choose a"),
     ):
         page = open_form(site, day, repetir="semanal", ultimo=until)
         page.submit()
         assert message in page.text(".error")
-        assert not page.buttons(OPEN)
     assert terms_of(site) == ["Fall", "Spring"]
 
 
@@ -101,17 +91,17 @@ def test_interrupted_opening_is_finished(site):
     assert terms_of(site) == ["Fall", "Spring", YEAR]
 
 
-def test_only_operators_book_in_a_year(site):
+def test_only_operators_book_between_terms_until_they_open_it(site):
     site.run("term", "rules", "Fall", "--open-to", "everyone")
     coordinator = open_form(site, "2027-01-06", *COORDINATOR)
-    coordinator.post("/pedir/aula", {"fecha": "2027-01-06", "abrir": YEAR})
+    coordinator.submit()
     assert terms_of(site) == ["Fall", "Spring"]
     book(site, "2027-01-07")
     lecturer = linked_requester(site, "ana@example.edu")
-    for page, remedy in ((coordinator, "ask an operator"), (lecturer, "ask your faculty's coordinator")):
+    for page in (coordinator, lecturer):
         page.goto(form_url("2027-01-06", periodo=YEAR))
         page.submit()
-        assert remedy in page.text("#fecha-error")
+        assert "ask an operator" in page.text("#fecha-error")
 
 
 def test_no_year_is_offered_while_the_current_term_has_no_dates(tmp_path_factory):
@@ -120,20 +110,22 @@ def test_no_year_is_offered_while_the_current_term_has_no_dates(tmp_path_factory
         assert "first set the dates of the current term" in open_form(site, "2027-01-06", periodo="Spring").text("main")
 
 
-def test_form_never_opens_on_a_past_date(site):
+def test_form_proposes_the_first_date_that_its_user_can_book(site):
     add_term(site, "Summer")
     for today, path, proposed in (
-        ("2027-01-06", "/pedir/aula", "2027-01-18"),
+        ("2027-01-06", "/pedir/aula", "2027-01-06"),
+        ("2027-01-06", "/pedir/aula?periodo=Spring", "2027-01-18"),
         ("2027-01-06", "/pedir/aula?periodo=Fall", "2027-01-06"),
         ("2027-05-20", "/pedir/aula", "2027-05-20"),
     ):
         site.cluster.set_time(f"{today} 09:00")
         assert site.browse(path, language="en").value("Date") == proposed
+    site.cluster.set_time("2027-01-06 09:00")
+    assert site.browse("/pedir/aula", *COORDINATOR, language="en").value("Date") == "2027-01-18"
 
 
 def test_resubmitted_form_gets_its_booking_after_a_term_took_the_date(site):
     page = open_form(site, "2027-06-15")
-    page.click(OPEN)
     form = page.url
     page.submit()
     booked = page.url
@@ -154,7 +146,6 @@ def test_until_follows_the_term_of_the_date_unless_it_was_changed(site, visit):
     expect(form.locator("#ultimo")).to_have_value("2027-05-07")
     form.locator("#ultimo").fill("2027-03-30")
     form.locator("#fecha").fill("2026-11-03")
-    form.get_by_role("button", name=OPEN).press("Enter")
     expect(form.locator("#rooms .when")).to_have_text("22 meetings, November 3 to March 30")
 
 

@@ -8,11 +8,12 @@ from typing import NamedTuple
 
 from ops.services.bookings.book import NewBooking
 from projections.rooms.domain.name_matching import name_sort_key, normalize_name
+from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.domain.years import first_day_in_name, last_day_of_year
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, RequestHistory
 from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.queries.term_order import dated_terms
-from projections.rooms.queries.years import open_years
 
 
 class ClassNames(NamedTuple):
@@ -37,7 +38,8 @@ def list_classes(
     A year has no classes of its own, so it offers those of the open terms that it overlaps.
     """
     terms = [term]
-    if year := open_years(history).get(term):
+    if term != current and (first := first_day_in_name(term)):  # the year need not be open yet
+        year = TermCalendar(first, last_day_of_year(first))
         terms = [name for name, calendar in dated_terms(history, current).items() if calendar.overlaps(year)]
     sections: dict[str, ClassNames] = {}
     courses: dict[str, ClassNames] = {}

@@ -153,13 +153,15 @@ def make_up_numbers(history: RequestHistory, classes: Iterable[Booking]) -> set[
         versions = map(booking.at, (booking.number, *booking.revision_seqs))
         for account in {account for version in versions for account in version.requirements.instructors}:
             requests = history.bookings_of_owner(account)
-            numbers.update(request.number for request in requests if _is_make_up_for(request, booking))
+            numbers.update(request.number for request in requests if _is_make_up_for(history, request, booking))
     return numbers
 
 
-def _is_make_up_for(request: Booking, booking: Booking) -> bool:
+def _is_make_up_for(history: RequestHistory, request: Booking, booking: Booking) -> bool:
     """Return whether an approved request has the name of a class that its owner teaches."""
-    if not request.confirmed_seq or request.term is not booking.term:
+    term, class_term = request.term.name, booking.term.name
+    is_in_year_of_class = is_year(history, term) and _overlap(history, term, class_term)
+    if not request.confirmed_seq or not (term == class_term or is_in_year_of_class):
         return False
     # A make-up class still takes place if the class has since got another name or lecturer.
     for version in (booking, booking.at(request.number)):

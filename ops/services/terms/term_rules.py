@@ -39,6 +39,11 @@ def status_of(rules: TermRules | None) -> str:
     return next(name for name, meaning in STATUSES.items() if meaning == (rules.open_to, rules.is_published))
 
 
+def with_status(rules: TermRules, status: str) -> TermRules:
+    open_to, is_published = STATUSES[status]
+    return rules._replace(open_to=open_to, published=is_published)
+
+
 def plan_rules(
     actor: Actor, term: str, changes: Mapping[str, Any], status: str | None = None
 ) -> CommandPlan[RulesRequest]:
@@ -76,7 +81,19 @@ def plan_draft(
 
 def copied_rules(history: RequestHistory, source: str, catalog: Catalog) -> TermRules:
     """Return the rules of the term `source`, without the names that `catalog` lacks."""
-    rules = history.rules(source) or _FIRST_RULES
+    return _without_unmatched_names(history.rules(source) or _FIRST_RULES, catalog)
+
+
+def rules_for_year(rules: TermRules, catalog: Catalog) -> TermRules:
+    """Return the rules that a year with these rooms can have. A year is always published."""
+    year_rules = _without_unmatched_names(rules, catalog)._replace(published=True)
+    # An empty list would let lecturers ask for every room.
+    if rules.open_to == EVERYONE and rules.request_rooms and not year_rules.request_rooms:
+        return year_rules._replace(open_to=FACULTIES)
+    return year_rules
+
+
+def _without_unmatched_names(rules: TermRules, catalog: Catalog) -> TermRules:
     unmatched_names = rules.unmatched_names(catalog)
     return rules._replace(
         request_rooms=tuple(name for name in rules.request_rooms if name not in unmatched_names),

@@ -21,10 +21,11 @@ from ops.services.terms.name_conflicts import TwoRoomNames
 from ops.services.terms.opening import TermRoomList, plan_opening
 from ops.services.terms.room_names import NameConflict, RoomNames, rooms_by_name
 from ops.services.terms.term_dates import find_term_calendar
-from ops.services.terms.term_rules import copied_rules, plan_rules
+from ops.services.terms.term_rules import copied_rules, plan_rules, rules_for_year
 from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.domain.catalog import Catalog, CatalogInvalid, Room
 from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.domain.term_rules import OPERATORS, TermRules
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.term_order import dated_terms
 from projections.rooms.queries.years import YEAR_LENGTH, is_year, last_day_of_year, open_years, year_name
@@ -117,8 +118,13 @@ def _is_name_available(history: RequestHistory, name: str) -> bool:
     return term is None or (term.closed_seq is None and is_year(history, name))
 
 
+def latest_year_rules(history: RequestHistory) -> TermRules | None:
+    """Return the rules of the latest open year, which are the rules between terms."""
+    return next(filter(None, map(history.rules, reversed(open_years(history)))), None)
+
+
 def plan_year_opening(
-    history: RequestHistory, config: ClusterConfig, actor: Actor, year: Year
+    history: RequestHistory, config: ClusterConfig, actor: Actor, year: Year, rules: TermRules | None = None
 ) -> list[CommandPlan[OpeningRequest]]:
     """Return the commands that open a year, to be sent in order. Raises InvalidInput or Forbidden.
 
@@ -127,18 +133,31 @@ def plan_year_opening(
     if year.is_open:
         return []
     role = actor.operator_role()
+    catalog = rooms_of_new_year(history, config, year)
+    rules = rules_for_year(rules or _rules_to_copy(history, year, catalog), catalog)
+    dates = DateChange(str(year.calendar.first), str(year.calendar.last))
+    return [
+        CommandPlan(OpenRequest(str(uuid4()), year.name, tuple(catalog.current_rooms)), role),
+        plan_rules(actor, year.name, rules._asdict()),
+        plan_dates(actor, year.name, dates),
+    ]
+
+
+def rooms_of_new_year(history: RequestHistory, config: ClusterConfig, year: Year) -> Catalog:
+    """Return the rooms with which a year would be opened. Raises InvalidInput if it cannot be opened."""
     if history.directory.format_level < POSITIONS_LEVEL:  # only then can a term for operators be published
         raise InvalidInput("", "years.not_activated", kind=REFUSED)
     terms = dated_terms(history, config.current_term)
     overlapping = [name for name, calendar in terms.items() if calendar.overlaps(year.calendar)]
-    catalog = _rooms_for_year(history, year, overlapping)
-    rules = copied_rules(history, year.source, catalog)
-    dates = DateChange(str(year.calendar.first), str(year.calendar.last))
-    return [
-        CommandPlan(OpenRequest(str(uuid4()), year.name, tuple(catalog.current_rooms)), role),
-        plan_rules(actor, year.name, rules._asdict(), "published"),
-        plan_dates(actor, year.name, dates),
-    ]
+    return _rooms_for_year(history, year, overlapping)
+
+
+def _rules_to_copy(history: RequestHistory, year: Year, catalog: Catalog) -> TermRules:
+    """Return the latest year's rules once an operator has opened it to others. A term's status is never copied."""
+    latest_rules = latest_year_rules(history)
+    if latest_rules is not None and latest_rules.open_to != OPERATORS:
+        return latest_rules
+    return copied_rules(history, year.source, catalog)._replace(open_to=OPERATORS)
 
 
 def _rooms_for_year(history: RequestHistory, year: Year, overlapping: Sequence[str]) -> Catalog:

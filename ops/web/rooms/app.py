@@ -22,7 +22,16 @@ from ops.web.live.log_follower import LogFollower
 from ops.web.live.log_verification import LogVerifier
 from ops.web.live.overviews import publish_hourly_ticks
 from ops.web.rooms.pages import today, tour
-from ops.web.rooms.pages.administration import access, log, new_term, system_status, term_dates, term_rules, terms
+from ops.web.rooms.pages.administration import (
+    access,
+    between_terms,
+    log,
+    new_term,
+    system_status,
+    term_dates,
+    term_rules,
+    terms,
+)
 from ops.web.rooms.pages.approvals import answers, requester_schedule
 from ops.web.rooms.pages.bookings import (
     booking,
@@ -101,6 +110,7 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
             *dismissal.build_routes(follower, commands),
             *import_undo.build_routes(config, follower),
             *term_dates.build_routes(config, follower, map_builder, commands),
+            *between_terms.build_routes(config, follower.history, commands),
             *term_rules.build_routes(config, follower, map_builder, commands),
             *terms.build_routes(follower, map_builder, commands, config, FileStore(directory)),
             *new_term.build_routes(config, follower.history, commands),

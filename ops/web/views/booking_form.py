@@ -16,7 +16,7 @@ from ops.services.bookings.classes import ClassNames, find_class, is_class, is_e
 from ops.services.bookings.fields import BookingFields
 from ops.services.bookings.new_requests import apply_date_range, validate_details
 from ops.services.days import DayRange
-from ops.text.dates import date_in_words, meeting_in_words
+from ops.text.dates import date_in_words, meeting_in_words, with_dates_in_words
 from ops.text.meeting_times import join_with_and, time_range_in_words
 from ops.text.refusals import violation_in_words
 from ops.text.translations import Translations
@@ -64,6 +64,8 @@ _SUGGESTED_STARTS: Final = range(7 * 60, 21 * 60 + 1, 15)
 class BookingForm:
     """The booking that the form's values describe, in a term with dates.
 
+    A series that states no end continues until `last_day`, or else to the end of the term.
+
     - `errors`: a message for each invalid field, under `aula` if the chosen room cannot be booked, and under
       `reglas` if the booking breaks a rule of the term
     - `meetings`, `free_rooms`: empty until the dates, times, people and features are valid
@@ -83,6 +85,7 @@ class BookingForm:
         limits: BookingLimits,
         translate: Translations,
         classes: Mapping[str, ClassNames] = {},
+        last_day: date | None = None,
     ) -> None:
         assert availability.calendar is not None
         self._form_values = values
@@ -90,6 +93,7 @@ class BookingForm:
         self._translate = translate
         self._availability = availability
         self.calendar = availability.calendar
+        self._last_day = last_day or self.calendar.last
         self.limits = limits
         self.errors: dict[str, str] = {}
         is_spread = bool(values["aulas"]) and not limits.is_for_requester
@@ -376,11 +380,12 @@ class BookingForm:
             return BookingFields(dates=((str(first), start, end),)), DayRange()
         if repetition not in REPETITIONS:
             raise InvalidField("repetir", translate("book.wrong.repetition"))
-        last = (
-            parse_date_in_term("ultimo", values["ultimo"], calendar, translate) if values["ultimo"] else calendar.last
-        )
+        last = self._last_day
+        if values["ultimo"]:
+            last = parse_date_in_term("ultimo", values["ultimo"], calendar, translate)
         if last < first:
-            raise InvalidField("ultimo", translate("single_date.reversed", first=first, last=last))
+            dates = with_dates_in_words({"first": first, "last": last}, translate)
+            raise InvalidField("ultimo", translate("single_date.reversed", **dates))
         days = _expand_repetition_dates(first, last, repetition)
         self._days_skipped_for_breaks = [day for day in days if calendar.break_on(day)]
         class_days = [day for day in days if not calendar.break_on(day)]

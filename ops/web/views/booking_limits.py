@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from datetime import date, datetime, timedelta
+from datetime import date, datetime, time, timedelta
 from typing import Final, NamedTuple
 
 from projections.rooms.directory.format_levels import POSITIONS_LEVEL
@@ -14,14 +14,17 @@ from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import Break, TermCalendar
 from projections.rooms.domain.term_rules import (
+    OPERATOR_ROLE,
     REQUESTER_ROLE,
     RuleViolation,
     TermRules,
     find_break,
     find_rule_violation,
 )
+from projections.rooms.domain.years import Gap
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.timetable import DAY_MINUTES
+from projections.rooms.queries.years import gaps_between_terms, is_year
 
 _START_STEP_MINUTES: Final = 30
 
@@ -33,10 +36,14 @@ class BookingLimits(NamedTuple):
     role: str
     now: datetime
     breaks_need_approval: bool = True
+    gaps: Sequence[Gap] | None = None
+    """In a year, the only dates that the role can book. None for a term, and for operators."""
 
     @classmethod
     def of(cls, history: RequestHistory, term: str, role: str, now: datetime) -> BookingLimits:
-        return cls(history.rules(term), role, now, history.directory.format_level >= POSITIONS_LEVEL)
+        is_limited_to_gaps = role != OPERATOR_ROLE and is_year(history, term)
+        gaps = gaps_between_terms(history, now.date()) if is_limited_to_gaps else None
+        return cls(history.rules(term), role, now, history.directory.format_level >= POSITIONS_LEVEL, gaps)
 
     @property
     def is_for_requester(self) -> bool:
@@ -45,6 +52,9 @@ class BookingLimits(NamedTuple):
     @property
     def is_term_open(self) -> bool:
         return not self.is_for_requester if self.rules is None else self.rules.is_open_to(self.role)
+
+    def is_open_on(self, day: date) -> bool:
+        return self.is_term_open and (self.gaps is None or any(first <= day <= last for first, last in self.gaps))
 
     def find_violation(
         self, requirements: Requirements, calendar: TermCalendar, room: Room | None = None
@@ -112,10 +122,12 @@ class BookingLimits(NamedTuple):
         start = self.now + timedelta(hours=self.rules.notice_hours if self.rules and with_notice else 0)
         return start + timedelta(minutes=_START_STEP_MINUTES - start.minute % _START_STEP_MINUTES)
 
-    def first_bookable_hour(self) -> datetime:
+    def first_bookable_hour(self, first_day: date = date.min) -> datetime:
         """Return the first full hour from `earliest_start` on that lies within the opening hours, if there is one."""
         earliest = self.earliest_start() if self.is_for_requester else self.now
         first = earliest.replace(minute=0) + timedelta(hours=1)
+        if first.date() < first_day:
+            first = datetime.combine(first_day, time(), first.tzinfo)
         for hours in range(7 * 24):
             start = first + timedelta(hours=hours)
             minute = 60 * start.hour

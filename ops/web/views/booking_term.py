@@ -3,39 +3,41 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from datetime import date
+from contextlib import suppress
+from datetime import date, datetime
+from functools import cached_property
 from typing import NamedTuple
 
 from nodes.config.cluster import ClusterConfig
 from ops.config.time_zone import now, today
 from ops.services.bookings.term_choice import find_term_for_days, find_year_to_open
 from ops.services.errors import InvalidInput
-from ops.services.terms.years import Year
-from ops.text.dates import date_with_year_in_words
+from ops.services.terms.years import Year, rooms_of_new_year, years_for
+from ops.text.dates import date_with_year_in_words, with_dates_in_words
 from ops.text.translations import Translations
 from ops.web.authentication import SignedInUser
+from ops.web.views.bookable_dates import BookableDates, bookable_dates_in_words, list_bookable_dates
 from ops.web.views.booking_limits import BookingLimits
-from ops.web.views.date_fields import parse_date_or_none
+from ops.web.views.date_fields import describe_day_outside, parse_date_or_none
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.domain.term_rules import FACULTY_ROLE
+from projections.rooms.domain.years import gaps_within
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.years import is_year, open_years
+from projections.rooms.queries.years import gaps_between_terms, is_year, open_years
 
 
 class FormTerm(NamedTuple):
     """The term of a booking form.
 
-    If no term contains the dates, `name` is only the nearest one. Then the user can open `missing_year`, or
-    `date_errors` says by field what to do instead.
+    If the user cannot book the dates, `name` is only the nearest term, and `date_errors` says by field what to do.
+    `missing_year` is set if the booking must first open its year. Between terms, `last_day` is the end of the gap.
     """
 
     name: str
     missing_year: Year | None = None
     date_errors: Mapping[str, str] = {}
-
-    @property
-    def has_the_dates(self) -> bool:
-        return self.missing_year is None and not self.date_errors
+    last_day: date | None = None
 
 
 class FormTermChooser:
@@ -67,7 +69,9 @@ class FormTermChooser:
         candidates = [*([stated] if is_stated else []), *map_builder.terms_for_page(first or today())]
         terms = list(filter(self._is_offered, candidates))
         if not terms and self._person.is_requester:
-            return None
+            terms = [dates.term for dates in self._bookable_dates]
+            if not terms:
+                return None
         nearest = terms[0] if terms else map_builder.default_term
         if first is None and map_builder.has_ended(nearest):
             first = today()
@@ -76,15 +80,36 @@ class FormTermChooser:
         until = parse_date_or_none(values["ultimo"]) if values["repetir"] else None
         last = max(first, until or first)
         if term := self._find_term(nearest, values["id"], first, last):
-            return FormTerm(term)
+            year = open_years(history).get(term)
+            return FormTerm(term, last_day=self._last_day_of_gap(first, year) if year else None)
         nearest = next((term for term in terms if self._contains(term, first, first)), nearest)
+        if self._person.operator is None:
+            return FormTerm(nearest, date_errors=self._describe_closed_dates(first, last))
         return self._outside_terms(nearest, first, last)
+
+    def first_bookable_hour(self) -> tuple[str, datetime] | None:
+        """Return the first hour that the user can book, with its term, or None if no term or gap is open."""
+        ranges = self._bookable_dates
+        if self._person.operator is not None and not any(dates.first == today() for dates in ranges):
+            with suppress(InvalidInput):
+                years = years_for(self._history, self._config, today(), today(), today())
+                ranges = [BookableDates(year.name, today(), year.calendar.last) for year in years] + ranges
+        for term, first, last in ranges:
+            start = BookingLimits.of(self._history, term, self._person.role, now()).first_bookable_hour(first)
+            if start.date() <= last:
+                return term, start
+        return None
+
+    @cached_property
+    def _bookable_dates(self) -> list[BookableDates]:
+        return list_bookable_dates(self._history, self._map_builder, self._person.role, now())
 
     def _find_term(self, preferred: str, form_id: str, first: date, last: date) -> str | None:
         history = self._history
         hidden_terms = {term for term in history.terms if not self._is_offered(term)}
         if self._person.operator is None:
-            hidden_terms.update(open_years(history))
+            open_terms = {dates.term for dates in self._bookable_dates if dates.contains(first, last)}
+            hidden_terms.update(open_years(history).keys() - open_terms)
         # A repeated submission must go to its first term, even if another one has the dates by now.
         used_terms = [booking.term.name for booking in history.bookings_with_id(form_id)]
         for term in (*used_terms, preferred):
@@ -92,27 +117,47 @@ class FormTermChooser:
                 return term
         return find_term_for_days(history, self._config, first, last, hidden_terms)
 
+    def _last_day_of_gap(self, day: date, year: TermCalendar) -> date | None:
+        gaps = gaps_within(year, gaps_between_terms(self._history, today()))
+        return next((last for first, last in gaps if first <= day <= last), None)
+
+    def _describe_closed_dates(self, first: date, last: date) -> dict[str, str]:
+        """Name the dates that a coordinator or a requester can book instead, and who can book these."""
+        translate, ranges = self._translate, self._bookable_dates
+        is_first_open = any(dates.contains(first, first) for dates in ranges)
+        field, day = ("ultimo", last) if is_first_open else ("fecha", first)
+        problem = "beyond" if is_first_open else "closed"
+        sentences = [translate(f"book.outside.{problem}", day=date_with_year_in_words(day, translate))]
+        if ranges:
+            sentences.append(translate("book.outside.open_dates", dates=bookable_dates_in_words(ranges, translate)))
+        if today() <= first:
+            sentences.append(translate(f"book.outside.{self._who_can_book(first, last)}"))
+        return {field: " ".join(sentences)}
+
+    def _who_can_book(self, first: date, last: date) -> str:
+        ranges = list_bookable_dates(self._history, self._map_builder, FACULTY_ROLE, now())
+        return "ask_coordinator" if any(dates.contains(first, last) for dates in ranges) else "ask_operator"
+
     def _outside_terms(self, nearest: str, first: date, last: date) -> FormTerm:
+        """Return the year that an operator's booking would open, or else the reason why there is none."""
         translate = self._translate
-        if self._person.operator is not None:
-            try:
-                year = find_year_to_open(self._history, self._config, first, last)
-            except InvalidInput as error:
-                return FormTerm(nearest, date_errors={"fecha" if first == last else "ultimo": error.text(translate)})
+        try:
+            year = find_year_to_open(self._history, self._config, first, last)
             if year is not None:
-                return FormTerm(nearest, year)
+                rooms_of_new_year(self._history, self._config, year)
+        except InvalidInput as error:
+            error.values = with_dates_in_words(error.values, translate)
+            problem = error.text(translate)
+            return FormTerm(nearest, date_errors={"fecha" if first == last else "ultimo": problem})
+        if year is not None:
+            return FormTerm(year.name, year, last_day=self._last_day_of_gap(first, year.calendar))
         calendar = self._map_builder.calendar(nearest)
         assert calendar is not None
         field, day = ("ultimo", last) if first in calendar and first != last else ("fecha", first)
-        problem = translate("single_date.outside", day=day, first=calendar.first, last=calendar.last)
         remedy = translate(f"book.outside.{self._why_no_year(first)}", term=self._config.current_term)
-        return FormTerm(nearest, date_errors={field: f"{problem} {remedy}"})
+        return FormTerm(nearest, date_errors={field: f"{describe_day_outside(day, calendar, translate)} {remedy}"})
 
     def _why_no_year(self, first: date) -> str:
-        if self._person.is_requester:
-            return "requester"
-        if self._person.operator is None:
-            return "coordinator"
         if self._map_builder.calendar(self._config.current_term) is None:
             return "undated"
         return "past" if first < today() else "unpublished"

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from datetime import date
 from typing import Final
 
-from ops.text.dates import date_in_words
+from ops.text.dates import date_in_words, with_dates_in_words
 from ops.text.translations import Translations
 from projections.rooms.domain.meeting_times import SLOT_MINUTES
 from projections.rooms.domain.term_calendar import InvalidDates, Occurrence, TermCalendar, parse_date
@@ -47,8 +47,13 @@ def parse_date_in_term(name: str, text: str, calendar: TermCalendar, translate: 
     if day is None:
         raise InvalidField(name, translate("book.wrong.date"))
     if day not in calendar:
-        raise InvalidField(name, translate("single_date.outside", day=day, first=calendar.first, last=calendar.last))
+        raise InvalidField(name, describe_day_outside(day, calendar, translate))
     return day
+
+
+def describe_day_outside(day: date, calendar: TermCalendar, translate: Translations) -> str:
+    values = with_dates_in_words({"day": day, "first": calendar.first, "last": calendar.last}, translate)
+    return translate("single_date.outside", **values)
 
 
 def parse_time_range(start_text: str, end_text: str, translate: Translations) -> tuple[int, int]:

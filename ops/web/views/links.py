@@ -19,6 +19,7 @@ SEARCH_PATH: Final = "/aulas/buscar"
 ROOM, PROGRAM, SECTION, BUILDING, INSTRUCTOR = "aula", "programa", "grupo", "edificio", "docente"
 """The query parameters that select whose schedule is shown."""
 RULES_PATH: Final = "/periodos/reglas"
+BETWEEN_TERMS_PATH: Final = f"{RULES_PATH}/entre-periodos"
 
 
 def booking_url(

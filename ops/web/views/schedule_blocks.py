@@ -267,7 +267,7 @@ class BlockBuilder:
 
     def can_book(self, day: date) -> bool:
         is_past = self.schedule.calendar is not None and day < self.now.date()
-        may_book = self.audience.may_book and self.limits.is_term_open
+        may_book = self.audience.may_book and self.limits.is_open_on(day)
         return self.is_open and may_book and self.schedule.covers(day) and not is_past
 
     def booking_form_url(self, room: Room, day: date, start: int, end: int) -> str:

@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 from ops.lists.times.single_date import UnbookableDate, has_dated_meetings, parse_dates
 from ops.lists.times.time_parser import MeetingTimeParser, TimeParseError
+from ops.text.dates import with_dates_in_words
 from ops.text.diagnostics import diagnostics_in_words
 from ops.text.translations import Translations
 from projections.rooms.domain.meeting_times import Hours, Span, Weeks
@@ -57,7 +58,8 @@ def parse_times_input(text: str, calendar: TermCalendar | None, translate: Trans
     except TimeParseError as error:
         return _invalid_time_input(text, error, translate)
     except UnbookableDate as error:
-        return TimeInput(text, problem=translate(f"single_date.{error.code}", **error.values))
+        values = with_dates_in_words(error.values, translate)
+        return TimeInput(text, problem=translate(f"single_date.{error.code}", **values))
     resolved = resolve_dates(Requirements(dates=dates), calendar)
     return TimeInput(text, resolved.hours, weeks=resolved.weeks, dates=dates, schedule=resolved.schedule)
 

@@ -11,8 +11,8 @@ from projections.rooms.domain.periods import ALWAYS, Times, union
 from projections.rooms.domain.requirements import shown_program
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.transaction_ids import transaction_id_of
-from projections.rooms.events import Corrected, Released, TermDated
-from projections.rooms.state.term import TransactionKey, transaction_sort_key
+from projections.rooms.events import Corrected, Reinstated, Released, TermDated
+from projections.rooms.state.term import Term, TransactionKey, transaction_sort_key
 from projections.rooms.state.write_model import WriteModel
 from projections.rooms.upcast import record_of
 
@@ -36,6 +36,16 @@ def changed_bookings(
             for key in (*confirmed_requests, *sorted(term.past, key=transaction_sort_key)):
                 booking = booking_from_state(state, key)
                 yield key, (booking, booking._replace(calendar=calendar))
+
+
+def reinstated_times(state: WriteModel, term: Term, record: Reinstated, request_id: str | bytes) -> Times:
+    """Return the times at which a reinstatement gives a booking its rooms again."""
+    key = record.faculty_id, request_id
+    outcome = state.find_outcome(*key)
+    assert outcome is not None
+    past = term.past.get(key)
+    kept_times = union(placement.times for placement in past.placements) if past else Times()
+    return Times.of(outcome.fit.times) - kept_times - Times.during(record.skipped)
 
 
 def booking_from_state(state: WriteModel, key: TransactionKey) -> BookingState:

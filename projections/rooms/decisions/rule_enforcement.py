@@ -13,8 +13,8 @@ from typing import Any
 from es.machine import Accepted, Decision, Event, ReadResult
 from projections.rooms import events
 from projections.rooms.commands import Answer, Reinstate, Release, Reserve
-from projections.rooms.decisions import locked_past, room_requests
-from projections.rooms.decisions.booking_states import changed_bookings
+from projections.rooms.decisions import between_terms, locked_past, room_requests
+from projections.rooms.decisions.booking_states import changed_bookings, reinstated_times
 from projections.rooms.decisions.callers import Caller
 from projections.rooms.decisions.field_validation import find_bad_field
 from projections.rooms.decisions.instructor_changes import amends_own_class, decide_instructor_change
@@ -24,7 +24,7 @@ from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.domain.effects import BookingEffect, effect_between
 from projections.rooms.domain.ended_meetings import altered_past_meetings
 from projections.rooms.domain.moment import Moment
-from projections.rooms.domain.periods import Times, union
+from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import ANY, WHOLE_TERM
 from projections.rooms.domain.term_calendar import InvalidDates
 from projections.rooms.domain.term_rules import (
@@ -47,7 +47,7 @@ from projections.rooms.upcast import record_of
 
 
 def find_term_with_rules(state: WriteModel, command: Any) -> Term | None:
-    """Return the term that a command would change, if that term has rules."""
+    """Return the term that a command would change, if that term has rules or is a year, whose gaps are a rule too."""
     term: Term | None = None
     if type(command) is Answer:
         for hold in state.holds.find_all(request_id_of(command.transaction_id)):
@@ -60,7 +60,9 @@ def find_term_with_rules(state: WriteModel, command: Any) -> Term | None:
         term = None if outcome is None else state.term_by_number(outcome.term)
     else:
         term = state.terms.get(getattr(command, "term", ""))
-    return None if term is None or term.rules is None else term
+    if term is None or (term.rules is None and not between_terms.is_year(state, term)):
+        return None
+    return term
 
 
 def decide_under_rules(
@@ -81,7 +83,7 @@ def decide_under_rules(
             if amends_own_class(state, command, caller.owner):
                 return decide_instructor_change(state, term, caller.owner, now, decide, command, now_us)
             return room_requests.refuse_requester(command)
-    if term is None:  # a requester's repeated withdrawal
+    if term is None or term.rules is None:  # a requester's repeated withdrawal, or a year that is being opened
         return decide(command, now_us)
     if type(command) is Reserve and caller.role == FACULTY_ROLE:
         return _decide_faculty_request(state, settings, term, now, command, now_us)
@@ -154,16 +156,12 @@ def _check_event(
         meetings = requested_meetings(events.recorded_requirements_of(hold.reserved) or ANY, term.calendar)
         yield check_new_meetings(rules._replace(hours=()), role, meetings, now)  # new hours leave a hold alone
     elif isinstance(record, events.Reinstated):
-        key = record.faculty_id, event.request_id
-        outcome = state.find_outcome(*key)
-        past = term.past.get(key)
+        outcome = state.find_outcome(record.faculty_id, event.request_id)
         assert outcome is not None
-        kept_times = union(placement.times for placement in past.placements) if past else Times()
         meetings = requested_meetings(outcome.fit, term.calendar)
-        returning_times = meetings.stored - kept_times - Times.during(record.skipped)
-        yield check_new_meetings(rules, role, meetings._replace(stored=returning_times), now)
+        returning_times = reinstated_times(state, term, record, event.request_id)
+        yield check_new_meetings(rules, role, meetings._replace(stored=meetings.stored & returning_times), now)
         if not outcome.fit.hours and _has_strict_lock(state, term, role):
-            returning_times = Times.of(outcome.fit.times) - kept_times - Times.during(record.skipped)
             yield locked_past.check_earlier_days(returning_times, term.calendar, now)
     for effect in effects:
         yield from _check_effect(rules, role, now, effect)

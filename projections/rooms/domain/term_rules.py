@@ -95,6 +95,9 @@ class RuleViolation(NamedTuple):
 
     def __str__(self) -> str:
         values = dict(self.values)
+        if isinstance(open_dates := values.get("open_dates"), list):
+            remedy = f"choose dates within {', '.join(open_dates)}" if open_dates else "ask an operator"
+            return f"faculties and lecturers can book in a year only between two terms; {remedy}"
         if isinstance(hours := values.get("hours"), list):
             values["hours"] = format_hours_compactly(parse_meeting_times(hours))
         return VIOLATION_TEXTS[self.rule].format(**values)

@@ -14,6 +14,7 @@ from projections.rooms.domain.periods import ALL_WEEKS, Times
 from projections.rooms.domain.term_calendar import TermCalendar, times_within_term
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.occupancy import Occupancy
+from projections.rooms.queries.room_uses import RoomUse, terms_overlapping, uses_in_terms
 
 USUAL_HOURS: Final = range(8, 20)
 _SLOTS_AN_HOUR: Final = 60 // SLOT_MINUTES
@@ -68,8 +69,7 @@ class Availability:
             times = use.times
             if use.holder is not None and use.term == term:
                 times -= history.booking(use.holder.row).dropped_times
-            rooms_by_times = self._closed_rooms_by_times if use.holder is None else self._used_rooms_by_times
-            rooms_by_times[times] |= use.rooms & self.catalog.every
+            self._add_use(use, times)
         self.other_terms = [*dict.fromkeys(use.term for use in occupancy.other_uses if use.term != term)]
         for (position, row, _, _), rooms in occupancy.groups:
             booking = history.booking(row, seq)
@@ -78,6 +78,19 @@ class Availability:
         for position, times in term_history.closures_at(seq).items():
             self._closed_rooms_by_times[times_within_term(self.calendar, times)] |= 1 << position
         return self
+
+    @classmethod
+    def of_new_term(cls, history: RequestHistory, catalog: Catalog, calendar: TermCalendar) -> Availability:
+        """Return what a term with these rooms and dates would find free, if it were opened now."""
+        self = cls(catalog, calendar)
+        terms = terms_overlapping(history, calendar, history.seq)
+        for use in uses_in_terms(history, terms, catalog, calendar, history.seq):
+            self._add_use(use, use.times)
+        return self
+
+    def _add_use(self, use: RoomUse, times: Times) -> None:
+        rooms_by_times = self._closed_rooms_by_times if use.holder is None else self._used_rooms_by_times
+        rooms_by_times[times] |= use.rooms & self.catalog.every
 
     def free_during(self, wanted: Times) -> int:
         """Return the bitmask of the rooms that are free at all these times."""

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from datetime import date
 from functools import cache, partial
 from typing import NamedTuple
 
+from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import hours_from_spans
 from projections.rooms.domain.periods import Times
@@ -112,23 +113,32 @@ def overlapping_terms(history: RequestHistory, term: TermRoomHistory, seq: int) 
     """Return the other terms that are open after event `seq` and share their rooms with this one."""
     if (calendar := term.calendar_at(seq)) is None:
         return []
-    other_terms = (
-        other for other in history.terms.values() if other is not term and not 0 < (other.closed_seq or 0) <= seq
-    )
+    return [other for other in terms_overlapping(history, calendar, seq) if other is not term]
+
+
+def terms_overlapping(history: RequestHistory, calendar: TermCalendar, seq: int) -> list[TermRoomHistory]:
+    """Return the terms that are open after event `seq` and share a date with this calendar."""
     overlapping = []
-    for other in other_terms:
-        other_calendar = other.calendar_at(seq)
-        if other_calendar is not None and other_calendar.overlaps(calendar):
-            overlapping.append(other)
+    for term in history.terms.values():
+        term_calendar = None if 0 < (term.closed_seq or 0) <= seq else term.calendar_at(seq)
+        if term_calendar is not None and term_calendar.overlaps(calendar):
+            overlapping.append(term)
     return overlapping
 
 
 def uses_in_other_terms(history: RequestHistory, term: TermRoomHistory, seq: int) -> list[RoomUse]:
     """Return the holds, bookings, past meetings and closures of other terms that fall on this term's dates."""
+    return uses_in_terms(
+        history, overlapping_terms(history, term, seq), term.catalog_at(seq), term.calendar_at(seq), seq
+    )
+
+
+def uses_in_terms(
+    history: RequestHistory, terms: Iterable[TermRoomHistory], catalog: Catalog, calendar: TermCalendar | None, seq: int
+) -> list[RoomUse]:
+    """Return what overlapping `terms` do with the rooms of `catalog` on the dates of `calendar`."""
     uses = []
-    catalog = term.catalog_at(seq)
-    calendar = term.calendar_at(seq)
-    for other in overlapping_terms(history, term, seq):
+    for other in terms:
         other_catalog = other.catalog_at(seq)
         other_calendar = other.calendar_at(seq)
         assert calendar is not None and other_calendar is not None

@@ -1,42 +1,22 @@
-"""Internal: recognize years, the terms that take the bookings and closures that fit in no other term."""
+"""Internal: find the years in the log, and the gaps in which they can be open to faculties and lecturers."""
 
 from __future__ import annotations
 
-from datetime import date, timedelta
-from typing import Final
+from datetime import date
 
-from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, parse_date
+from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.domain.years import YEAR_LENGTH as YEAR_LENGTH
+from projections.rooms.domain.years import Gap, describes_year, find_gaps
+from projections.rooms.domain.years import first_day_in_name as first_day_in_name
+from projections.rooms.domain.years import last_day_of_year as last_day_of_year
+from projections.rooms.domain.years import year_name as year_name
 from projections.rooms.history.store import RequestHistory
-
-YEAR_LENGTH: Final = timedelta(weeks=52)
-_PREFIX: Final = "Year "
-
-
-def year_name(first: date) -> str:
-    return f"{_PREFIX}{first}"
-
-
-def last_day_of_year(first: date) -> date:
-    return first + YEAR_LENGTH - timedelta(days=1)
-
-
-def first_day_in_name(name: str) -> date | None:
-    """Return the date in a name of the reserved form `Year YYYY-MM-DD`, or None for any other name."""
-    if not name.startswith(_PREFIX):
-        return None
-    try:
-        return parse_date(name.removeprefix(_PREFIX))
-    except InvalidDates:
-        return None
 
 
 def is_year(history: RequestHistory, name: str) -> bool:
-    """Return whether a term is a year. A year has no dates until the last step of its opening."""
-    first = first_day_in_name(name)
-    if first is None or name not in history.terms or name == history.directory.current_term:
+    if first_day_in_name(name) is None or name not in history.terms:
         return False
-    calendar = history.terms[name].calendar_at(history.seq)
-    return calendar is None or (calendar.first == first and calendar.last == last_day_of_year(first))
+    return describes_year(name, history.terms[name].calendar_at(history.seq), history.directory.current_term)
 
 
 def open_years(history: RequestHistory) -> dict[str, TermCalendar]:
@@ -48,3 +28,12 @@ def open_years(history: RequestHistory) -> dict[str, TermCalendar]:
         if term.closed_seq is None and calendar is not None:
             years[name] = calendar
     return years
+
+
+def gaps_between_terms(history: RequestHistory, today: date) -> list[Gap]:
+    """Return the gaps between the open terms, including drafts, as the primary sees them."""
+    calendars = []
+    for name, term in history.terms.items():
+        if term.closed_seq is None and not is_year(history, name) and (calendar := term.calendar_at(history.seq)):
+            calendars.append(calendar)
+    return find_gaps(calendars, today)

@@ -10,6 +10,7 @@ from ops.commands.terminal.lazy_group import LazyGroup
 @click.group(
     cls=LazyGroup,
     lazy={
+        "between": "ops.commands.rooms.terms.term_between:term_between",
         "close": "ops.commands.rooms.terms.term_close:close",
         "dates": "ops.commands.rooms.terms.term_dates:term_dates",
         "list": "ops.commands.rooms.listings.allocations:list_terms",

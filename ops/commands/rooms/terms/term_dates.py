@@ -30,6 +30,7 @@ from ops.commands.rooms.operator_requests import (
 from ops.commands.rooms.options.term_dates import parse_break_option, parse_date_option, read_calendar
 from ops.commands.rooms.terms.overlapping_terms import add_rooms_to_years, check_room_names
 from ops.commands.rooms.terms.side_effects import with_side_effects
+from ops.commands.rooms.terms.year_steps import open_years_for_gaps
 from ops.commands.terminal.options import NAME, cluster_options
 from ops.commands.terminal.output import output_option, print_json
 from ops.commands.terminal.wrapping import terminal_width
@@ -100,7 +101,8 @@ def term_dates(
     shift or drop bookings for specific dates. The command lists the meetings that sections gain and lose.
 
     With a log on this machine, dates are also refused if the term would overlap one that names a room differently, and
-    the term's rooms are added to the years that it overlaps.
+    the term's rooms are added to the years that it overlaps. If `aulario term between` has opened the gaps between
+    terms, the years that they now need are opened.
 
     Exit status 0 if the term has these dates, 1 if the servers refuse, 3 if no primary was reached or the outcome is
     unknown, 130 after Ctrl-C. If the outcome is unknown, the command to retry is printed.
@@ -142,6 +144,7 @@ def term_dates(
     def finish(receipt: Receipt | None) -> ReplyDetails:
         history = local_log(cluster).after(receipt)
         add_rooms_to_years(config, history, principal, name)
+        open_years_for_gaps(config, history, principal)
         return _describe_change(command, history, output, receipt)
 
     send_and_print_reply(config, request, principal, options, finish)

@@ -17,10 +17,11 @@ from es.name_validation import clean_text
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.messages import DirectoryRequest
 from nodes.rooms.wire.schema import DatesRequest, Res
-from ops.config.time_zone import configured_zone, current_moment
+from ops.config.time_zone import configured_zone, current_moment, today
 from ops.log.logged_settings import logged_settings_from_history
 from ops.services.errors import InvalidInput
 from ops.services.plans import CommandPlan
+from ops.services.terms.between_terms import plan_years_for_gaps
 from ops.services.terms.date_changes import DateChange, dates_command, plan_dates
 from ops.services.terms.date_preview import DatePreview, count_classes, has_bookings, preview_dates
 from ops.services.terms.name_conflicts import TwoRoomNames, check_term_dates, room_name_warnings
@@ -33,6 +34,7 @@ from ops.text.translations import Translations
 from ops.web.actions.commands import CommandSender
 from ops.web.actions.dry_runs import dry_run_in_child
 from ops.web.actions.page_action import PageAction
+from ops.web.actions.year_steps import send_year_steps
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.administration.drafts import start_as_draft
@@ -41,7 +43,7 @@ from ops.web.rooms.pages.administration.overlapping_terms import add_rooms_to_ye
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_page_in_worker, render_template, translations_for
 from ops.web.sessions import current_user, signed_in_user
-from ops.web.views.links import BOOKING_PATH, url_with_query
+from ops.web.views.links import BETWEEN_TERMS_PATH, BOOKING_PATH, url_with_query
 from ops.web.views.localization import blocking_request, refusal_in_words
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.commands import ACCEPTED, Result
@@ -57,6 +59,8 @@ from projections.rooms.queries.years import is_year
 PATH: Final = "/periodos/fechas"
 YEAR_NOT_UPDATED: Final = "faltan_aulas"
 """A query parameter that reports that a term's rooms could not be added to a year."""
+GAP_NOT_OPENED: Final = "sin_abrir"
+"""A query parameter that reports that the year for a new gap could not be opened."""
 
 _CHANGE_FIELDS: Final = ("desde", "hasta", "zona", "zona_antes", "pausa", "inicio", "fin", "quita")
 
@@ -81,11 +85,14 @@ def build_routes(
             for term_break in (calendar.breaks if calendar else ())
         ]
         effects = _effects_of_date_change(follower.history, request.query_params.get("evento", ""))
-        term_is_year = is_year(follower.history, term)
+        if is_year(follower.history, term):
+            return RedirectResponse(BETWEEN_TERMS_PATH, 303)
         warnings = list(term_warnings(follower.history, term, translate))
         warnings += room_name_warnings(follower.history, translate, term)
         if YEAR_NOT_UPDATED in request.query_params:
             warnings.append(translate("room_names.year_not_updated", term=term))
+        if GAP_NOT_OPENED in request.query_params:
+            warnings.append(translate("between_terms.gap_not_opened"))
         return render_template(
             request,
             "rooms/term_dates.html",
@@ -103,8 +110,7 @@ def build_routes(
             effects=[(effect.name, list(schedule_changes_in_words(effect, translate))) for effect in effects],
             class_count=count_classes(effects),
             warnings=warnings,
-            is_year=term_is_year,
-            steps=() if term_is_year else first_steps(current_user(request), follower.history, map_builder, term),
+            steps=first_steps(current_user(request), follower.history, map_builder, term),
             action=url_with_query(PATH, {"periodo": term, "volver": _booking_url(request)}),
         )
 
@@ -162,7 +168,7 @@ def build_routes(
         is_new_term = term not in follower.history.terms
         plan = plan_dates(action.person.actor, term, _date_change_from_form(form))
         if is_year(follower.history, term):  # with other dates, it would no longer be a year
-            return await show_dates_form(request, translate("terms.year.fixed_dates"), form)
+            raise HTTPException(400, translate("between_terms.fixed_dates"))
         try:  # The servers check this too, but explain it only in English.
             calendar = changed_calendar(map_builder.calendar(term), dates_command(plan.command))
             check_term_dates(follower.history, config, term, calendar)
@@ -185,7 +191,17 @@ def build_routes(
         query |= {"evento": str(answer.receipt.seq) if answer.receipt else "", "hecho": "1"}
         if not await add_rooms_to_years(request, sender, follower.history, term):
             return RedirectResponse(url_with_query(PATH, query | {YEAR_NOT_UPDATED: "1"}), 303)
+        if not await open_years_for_gaps(request):
+            return RedirectResponse(url_with_query(PATH, query | {GAP_NOT_OPENED: "1"}), 303)
         return RedirectResponse(_booking_url(request) or url_with_query(PATH, query), 303)
+
+    async def open_years_for_gaps(request: Request) -> bool:
+        """Return whether the gaps are as open as an operator has asked."""
+        try:
+            steps = plan_years_for_gaps(follower.history, config, signed_in_user(request).actor, today())
+        except InvalidInput:  # saving the rules between terms names the cause
+            return False
+        return await send_year_steps(request, sender, "opened a year", steps) is None
 
     async def save_zone(
         request: Request, plan: CommandPlan[TimeZoneChosen], form: FormData, note: str = ""

@@ -3,28 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any, Final
 
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
-from es.name_validation import clean_text
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.schema import Res
-from ops.lists.tables.cells import split_labels
 from ops.services.terms.name_conflicts import TwoRoomNames, check_term_dates
 from ops.services.terms.term_rules import (
     STATUSES,
     find_rule_errors,
-    format_opening_hours,
-    parse_opening_hours,
     plan_rules,
     propose_rules,
     status_of,
 )
 from ops.services.terms.term_warnings import term_warnings
-from ops.text.translations import Translations
 from ops.web.actions.commands import CommandSender
 from ops.web.actions.page_action import PageAction
 from ops.web.forms import read_form
@@ -33,24 +27,14 @@ from ops.web.rooms.pages.administration.term_dates import require_term
 from ops.web.rooms.pages.schedules import public_timetable
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
-from ops.web.views.links import RULES_PATH, absolute_url, is_local_address, url_with_query
+from ops.web.views.links import BETWEEN_TERMS_PATH, RULES_PATH, absolute_url, is_local_address, url_with_query
 from ops.web.views.localization import refusal_in_words
 from ops.web.views.room_map import RoomMapBuilder
+from ops.web.views.rules_form import FIELD_GROUPS, format_rule_values, parse_rule_values, read_rule_values
 from projections.rooms.domain.term_rules import (
-    ANSWER_DAYS,
-    DAYS_AHEAD,
-    LONGEST_HOURS,
-    NOTICE_HOURS,
     OPEN_TO,
-    PENDING_MAX,
-    TermRules,
 )
 from projections.rooms.queries.years import is_year
-
-# The form's fields have the names of the fields of TermRules.
-_NUMBERS: Final = {"notice_hours": NOTICE_HOURS, "answer_days": ANSWER_DAYS, "pending_max": PENDING_MAX}
-_LIMITS: Final = {"longest_hours": LONGEST_HOURS, "days_ahead": DAYS_AHEAD}
-_ROOM_LISTS: Final = ("request_rooms", "without_approval")
 
 
 def build_routes(
@@ -68,21 +52,20 @@ def build_routes(
             errors=errors,
             has_rules=history.rules(term) is not None,
             statuses=STATUSES,
-            is_year=is_year(history, term),
-            numbers=_NUMBERS | _LIMITS,
-            optional=_LIMITS,
             warnings=list(term_warnings(history, term, translations_for(request))),
-            room_lists=_ROOM_LISTS,
             is_published=history.is_published(term),
             is_timetable_public=config.web.public_timetable,
             timetable_url=absolute_url(request, public_timetable.PATH),
             is_local=is_local_address(request),
+            **FIELD_GROUPS,
         )
 
     async def show_form(request: Request) -> Response:
         term = require_term(request, map_builder)
+        if is_year(history, term):
+            return RedirectResponse(BETWEEN_TERMS_PATH, 303)
         rules = history.rules(term) or propose_rules(history)
-        values = _form_values(rules, translations_for(request))
+        values = format_rule_values(rules, translations_for(request))
         values["shown_status"] = status_of(history.rules(term))
         values["status"] = values["shown_status"] if term in history.terms else "draft"  # saving creates the term
         if "publicar" in request.query_params and not history.is_published(term):
@@ -91,11 +74,10 @@ def build_routes(
 
     async def save_rules(request: Request) -> Response:
         term = require_term(request, map_builder)
-        form = await read_form(request)
         translate = translations_for(request)
-        values = {name: clean_text(str(form.get(name, ""))) for name in (*TermRules._fields, "status", "shown_status")}
-        fields, errors = _parse_form(values, translate)
-        if is_year(history, term):  # it stays published, and open only to operators
+        values = read_rule_values(await read_form(request))
+        fields, errors = parse_rule_values(values, translate)
+        if is_year(history, term):  # the form of 0.10.0, which had no status for a year
             new_status = None
         elif values["status"] in STATUSES:
             # Someone else may have changed the status since the form was shown.
@@ -125,32 +107,3 @@ def build_routes(
         PageRoute(RULES_PATH, show_form, Access.OPERATORS),
         PageRoute(RULES_PATH, save_rules, Access.OPERATORS, methods=["POST"]),
     ]
-
-
-def _form_values(rules: TermRules, translate: Translations) -> dict[str, str]:
-    values = {name: str(getattr(rules, name)) for name in _NUMBERS}
-    values |= {name: ", ".join(getattr(rules, name)) for name in _ROOM_LISTS}
-    values |= {name: str(getattr(rules, name) or "") for name in _LIMITS}
-    values["hours"] = format_opening_hours(rules.hours, translate.table("short_days"))
-    values["lock_past"] = "1" if rules.lock_past else ""
-    return values
-
-
-def _parse_form(values: Mapping[str, str], translate: Translations) -> tuple[dict[str, Any], dict[str, str]]:
-    """Return the fields of the rules, and a message for each invalid one."""
-    fields: dict[str, Any] = {"lock_past": bool(values["lock_past"])}
-    errors = {}
-    try:
-        fields["hours"] = parse_opening_hours(values["hours"])
-    except ValueError:
-        errors["hours"] = translate("term_rules.bad_hours")
-    for name, allowed in (_NUMBERS | _LIMITS).items():
-        if name in _LIMITS and not values[name]:
-            fields[name] = 0
-        elif values[name] in map(str, allowed):
-            fields[name] = int(values[name])
-        else:
-            errors[name] = translate("term_rules.bad_number", least=allowed[0], most=allowed[-1])
-    for name in _ROOM_LISTS:
-        fields[name] = tuple(split_labels(values[name]))
-    return fields, errors

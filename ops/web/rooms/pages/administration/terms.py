@@ -54,6 +54,7 @@ from ops.web.rooms.pages.administration.overlapping_terms import (
     preview_other_terms,
     rename_in_other_terms,
 )
+from ops.web.rooms.pages.administration.term_rows import between_terms_row
 from ops.web.rooms.pages.uploads.file_downloads import downloadable_files
 from ops.web.rooms.pages.uploads.import_columns import ROOM_FILES, ColumnChooser
 from ops.web.rooms.pages.uploads.import_values import build_column_form
@@ -89,7 +90,6 @@ class TermRow(NamedTuple):
     state: str
     calendar: TermCalendar | None
     has_meeting_times: bool = False
-    is_year: bool = False
 
 
 class CatalogUpload(NamedTuple):
@@ -136,13 +136,16 @@ def build_routes(
         for name in follower.history.terms:
             warnings += term_warnings(follower.history, name, translations_for(request))
         warnings += room_name_warnings(follower.history, translations_for(request))
-        term_rows = [_term_row(name, follower, map_builder) for name in reversed(map_builder.terms())]
-        choices = [row.name for row in term_rows if row.state != "closed" and not row.is_year]
+        names = list(reversed(map_builder.terms()))
+        term_rows = [_term_row(name, follower, map_builder) for name in names if not is_year(follower.history, name)]
+        choices = [row.name for row in term_rows if row.state != "closed"]
         return render_template(
             request,
             "rooms/terms.html",
             status,
             terms=term_rows,
+            term_names=names,
+            between_terms=between_terms_row(follower.history),
             warnings=warnings,
             date_range=partial(date_range_in_words, translate=translations_for(request)),
             current=map_builder.current_term,
@@ -349,7 +352,6 @@ def _term_row(term_name: str, follower: LogFollower, map_builder: RoomMapBuilder
         state,
         map_builder.calendar(term_name),
         has_meeting_times,
-        is_year(follower.history, term_name),
     )
 
 

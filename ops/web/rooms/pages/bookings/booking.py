@@ -19,11 +19,12 @@ from ops.config.time_zone import now, today
 from ops.services.bookings.book import plan_booking
 from ops.services.bookings.classes import ClassNames, find_class, list_classes
 from ops.services.bookings.hold import plan_hold
-from ops.services.errors import InvalidInput
-from ops.services.terms.years import Year, plan_year_opening
+from ops.services.terms.between_terms import YearSteps
+from ops.services.terms.years import Year, plan_year_opening, rooms_of_new_year
 from ops.text.refusals import translate_refusal
 from ops.web.actions.commands import CommandSender, operator_principal, wait_for_request_number
 from ops.web.actions.page_action import PageAction
+from ops.web.actions.year_steps import send_year_steps
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.administration import term_dates
@@ -35,7 +36,7 @@ from ops.web.sessions import current_user, is_requester, signed_in_user
 from ops.web.views.booking_drafts import discard_draft, form_url, read_draft, redirect_to_form
 from ops.web.views.booking_form import FIELDS, REPETITIONS, BookingForm
 from ops.web.views.booking_limits import BookingLimits
-from ops.web.views.booking_term import FormTerm, FormTermChooser, year_in_words
+from ops.web.views.booking_term import FormTerm, FormTermChooser
 from ops.web.views.date_fields import DAY_MINUTES, parse_date_or_none, parse_minutes_or_none
 from ops.web.views.faculty_order import ordered_faculties
 from ops.web.views.links import BOOKING_PATH, day_url, format_time_input, meeting_url, request_url, url_with_query
@@ -44,9 +45,11 @@ from projections.rooms.commands import ACCEPTED, NOT_FREE, Proposal
 from projections.rooms.domain.catalog import LAB, Catalog
 from projections.rooms.domain.meeting_times import DAYS
 from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.domain.years import first_day_in_name
 from projections.rooms.history.booking import Booking
+from projections.rooms.queries.availability import Availability
 from projections.rooms.queries.overview import nearest_day
-from projections.rooms.queries.years import open_years
+from projections.rooms.queries.years import is_year, open_years
 
 WAITING: Final = f"{BOOKING_PATH}/espera"
 _VALUE_CHARS_MAX: Final = 500
@@ -67,17 +70,25 @@ def build_routes(
     """Return the routes of the booking form. Every POST redirects, so reloading or going back sends nothing."""
     history = follower.history
 
-    def find_term(request: Request, values: Mapping[str, str]) -> FormTerm | None:
-        chooser = FormTermChooser(config, history, map_builder, signed_in_user(request), translations_for(request))
-        return chooser.choose(values)
+    def chooser_for(request: Request) -> FormTermChooser:
+        return FormTermChooser(config, history, map_builder, signed_in_user(request), translations_for(request))
 
     def select_term(request: Request, values: Mapping[str, str]) -> FormTerm:
-        if (form_term := find_term(request, values)) is None:
+        if (form_term := chooser_for(request).choose(values)) is None:
             raise HTTPException(404, translations_for(request)("my_requests.no_term"))
         return form_term
 
     def limits_for(request: Request, term: str) -> BookingLimits:
         return BookingLimits.of(history, term, signed_in_user(request).role, now())
+
+    @lru_cache(1)
+    def cached_new_year(year: Year, _newest: int) -> Availability:
+        return Availability.of_new_term(history, rooms_of_new_year(history, config, year), year.calendar)
+
+    def availability_in(form_term: FormTerm) -> Availability:
+        if form_term.missing_year is None:
+            return map_builder.availability(form_term.name)
+        return cached_new_year(form_term.missing_year, history.seq)
 
     @lru_cache(_CACHED_MAX)
     def cached_classes(term: str, faculty_ids: tuple[int, ...], _newest: int) -> tuple[dict[str, ClassNames], Markup]:
@@ -143,12 +154,12 @@ def build_routes(
         translate = translations_for(request)
         values = _read_form_values(params, read_draft(request))
         # The menu links here even while no term accepts requests. The timetable explains that.
-        if is_requester(request) and not params and find_term(request, values) is None:
+        if is_requester(request) and not params and chooser_for(request).choose(values) is None:
             return RedirectResponse("/aulas", 303)
         form_term = select_term(request, values)
         term = form_term.name
-        calendar = map_builder.calendar(term)
-        is_closed = term in history.terms and history.terms[term].closed_seq and form_term.has_the_dates
+        calendar = form_term.missing_year.calendar if form_term.missing_year else map_builder.calendar(term)
+        is_closed = term in history.terms and history.terms[term].closed_seq and not form_term.date_errors
         faculties = faculties_for(request)
         limits = limits_for(request, term)
         # The navigation links here without parameters, also in terms that are allocated by the whole week.
@@ -165,36 +176,38 @@ def build_routes(
             details = details_to_repeat(request)
             values["nota"] = values["nota"] or details.get("note", "")
             values["contacto"] = values["contacto"] or details.get("contact", "")
+            if not (values["fecha"] or values["periodo"]):
+                values |= _first_bookable_date(chooser_for(request), term, values)
             return redirect_to_form(
                 request, BOOKING_PATH, _fill_default_times(values, calendar, limits) | {"id": str(uuid4())}
             )
-        availability = map_builder.availability(term)
+        availability = availability_in(form_term)
         classes, class_options = classes_for(request, term)
         if not values["facultad"] and values["clase"] and (chosen_class := find_class(classes, values["clase"])):
             values["facultad"] = str(chosen_class.faculty_id)
         faculty_id, *other_faculty_ids = _possible_faculties(values, list(faculties), availability.catalog)
         if not other_faculty_ids:
             values["facultad"] = str(faculty_id)
-        booking = BookingForm(values, faculty_id, availability, limits, translate, classes)
+        booking = BookingForm(values, faculty_id, availability, limits, translate, classes, form_term.last_day)
         errors = {
             name: message
             for name, message in booking.errors.items()
             if "revisar" in params or name not in _CHOSEN_LAST or values[name] or (name == "aula" and values["aulas"])
         }
-        if not form_term.has_the_dates:  # the form has checked these fields against another term
+        if form_term.date_errors:  # the form has checked these fields against another term
             errors = {name: message for name, message in errors.items() if name not in _DEPEND_ON_TERM}
             errors |= form_term.date_errors
-        year = form_term.missing_year.calendar if form_term.missing_year else open_years(history).get(term)
+        is_between_terms = form_term.missing_year is not None or is_year(history, term)
         refusals = translate.table("ask.refused")
         until = booking.free_until()
         return render_template(
             request,
             "rooms/book.html",
             values=values,
-            term="" if year else term,
-            year=year_in_words(year, translate) if year else None,
-            year_to_open=form_term.missing_year,
-            proposed_until="" if values["ultimo"] else (year or calendar).last,
+            term="" if is_between_terms else term,
+            has_the_dates=not form_term.date_errors,
+            ignores_breaks=is_between_terms and len(booking.meetings) > 1 and not _is_within_gap(booking, form_term),
+            proposed_until="" if values["ultimo"] else form_term.last_day or calendar.last,
             class_options=class_options,
             booking=booking,
             errors=errors,
@@ -208,36 +221,22 @@ def build_routes(
             sent=earlier_submission(request, values["id"]),
         )
 
-    async def open_year(request: Request, values: dict[str, str], year: Year) -> Response:
-        """Open a year, and return to the form. After a failure the form offers it again, which finishes it."""
-        translate = translations_for(request)
-        refused_values = values | {"rechazo": "YEAR_NOT_OPENED"}
-        action = PageAction(request, "opened a year", term=year.name)
-        try:
-            plans = plan_year_opening(history, config, action.person.actor, year)
-        except InvalidInput as error:
-            return redirect_to_form(request, BOOKING_PATH, refused_values | {"detalle": error.text(translate)})
-        for plan in plans:
-            answer = await action.send(sender, plan.command, plan.role)
-            if answer is None:
-                return redirect_to_form(request, BOOKING_PATH, values | {"rechazo": "YEAR_UNANSWERED"})
-            if isinstance(answer, Res):
-                cause = translate_refusal(answer.reason, translate)
-                return redirect_to_form(request, BOOKING_PATH, refused_values | {"detalle": cause})
-        return redirect_to_form(request, BOOKING_PATH, values, "#rooms")
+    async def open_year(request: Request, year: Year) -> dict[str, str] | None:
+        """Open a year, or return the form's refusal. Repeating the booking finishes an interrupted opening."""
+        plans = plan_year_opening(history, config, signed_in_user(request).actor, year)
+        failure = await send_year_steps(request, sender, "opened a year", [YearSteps(year.name, plans)])
+        if failure is not None and failure.refusal is not None:
+            cause = translate_refusal(failure.refusal.reason, translations_for(request))
+            return {"rechazo": "YEAR_NOT_OPENED", "detalle": cause}
+        return None if year.name in open_years(history) else {"rechazo": "YEAR_UNANSWERED"}
 
     async def submit_booking(request: Request) -> Response:
         form = await read_form(request)
         values = _read_form_values(form, {})
         if "ver_dia" in form:
             day = parse_date_or_none(values["fecha"])
-            return RedirectResponse(day_url(select_term(request, values).name, day), 303)
-        if "abrir" in form:
-            year = select_term(request, values).missing_year
-            # Without scripts, the dates may have changed since the button named its year.
-            if year is None or year.name != form["abrir"]:
-                return redirect_to_form(request, BOOKING_PATH, values)
-            return await open_year(request, values, year)
+            form_term = select_term(request, values)
+            return RedirectResponse(day_url("" if form_term.missing_year else form_term.name, day), 303)
         if proposed_rooms := str(form.get("combinar", ""))[:_LIST_CHARS_MAX]:
             return redirect_to_form(request, BOOKING_PATH, values | {"aulas": proposed_rooms}, "#rooms")
         if suggested := str(form.get("sugerida", "")):
@@ -253,20 +252,22 @@ def build_routes(
         faculty_id = int(values["facultad"])
         form_term = select_term(request, values)
         term = form_term.name
-        if map_builder.calendar(term) is None or not values["id"]:
+        availability = availability_in(form_term)
+        if availability.calendar is None or not values["id"]:
             return redirect_to_form(request, BOOKING_PATH, values)
-        if not form_term.has_the_dates:
-            fragment = "#rooms" if form_term.missing_year else ""
-            return redirect_to_form(request, BOOKING_PATH, values | {"revisar": "1"}, fragment)
+        if form_term.date_errors:
+            return redirect_to_form(request, BOOKING_PATH, values | {"revisar": "1"})
         classes, _ = classes_for(request, term)
-        availability = map_builder.availability(term)
-        booking = BookingForm(values, faculty_id, availability, limits_for(request, term), translate, classes)
+        limits = limits_for(request, term)
+        booking = BookingForm(values, faculty_id, availability, limits, translate, classes, form_term.last_day)
         # A repeated submission finds the room taken by its own booking. The servers answer it like the first.
         is_retry = bool(booking.rooms) and earlier_submission(request, values["id"]) is not None
         if booking.errors.keys() - (_SHOWN_WITH_ROOMS if is_retry else set()):
             # On a phone, the rooms and their problem are below the other fields.
             fragment = "#rooms" if booking.errors.keys() <= _SHOWN_WITH_ROOMS else ""
             return redirect_to_form(request, BOOKING_PATH, values | {"revisar": "1"}, fragment)
+        if form_term.missing_year and (refusal := await open_year(request, form_term.missing_year)):
+            return redirect_to_form(request, BOOKING_PATH, values | refusal)
         action = PageAction(request, "asked for rooms", faculty=faculty_id, transaction=values["id"])
         arguments = lambda: history, config, person.actor, booking.to_booking(term)
         if person.is_requester:
@@ -317,6 +318,18 @@ def _possible_faculties(values: Mapping[str, str], faculty_ids: Sequence[int], c
         return [int(values["facultad"])]
     room = catalog.bits[catalog.ids.index(values["aula"])] if values["aula"] in catalog.ids else 0
     return [faculty_id for faculty_id in faculty_ids if not room & ~catalog.rooms_open_to(faculty_id)] or faculty_ids
+
+
+def _is_within_gap(booking: BookingForm, form_term: FormTerm) -> bool:
+    return form_term.last_day is not None and booking.meetings[-1].day <= form_term.last_day
+
+
+def _first_bookable_date(chooser: FormTermChooser, nearest_term: str, values: Mapping[str, str]) -> dict[str, str]:
+    """Return the date and start to propose if the user can first book outside the nearest term."""
+    term, start = chooser.first_bookable_hour() or (nearest_term, None)
+    if start is None or (term == nearest_term and first_day_in_name(term) is None):
+        return {}
+    return {"fecha": str(start.date()), "desde": values["desde"] or format_time_input(start.hour * 60)}
 
 
 def _fill_default_times(values: dict[str, str], calendar: TermCalendar, limits: BookingLimits) -> dict[str, str]:
