@@ -146,7 +146,10 @@ RENAMED: Final[dict[str, dict[str, str]]] = {
     "ops.web.rooms.pages.schedules.day": {"OtherTime": "FreeInterval", "RoomRow": "DayGridRow"},
     "ops.web.rooms.pages.schedules.rooms": {"Detail": "RoomDetail"},
     "ops.web.rooms.pages.administration.system_status": {"Row": "ProcessRow"},
-    "ops.web.rooms.pages.administration.terms": {"List": "CatalogUpload", "Term": "TermRow"},
+    "ops.web.rooms.pages.administration.terms": {
+        "List": "ops.web.rooms.pages.administration.room_list:CatalogUpload",
+        "Term": "TermRow",
+    },
     "ops.web.rooms.pages.schedules.week": {"Sheet": "WeekTimetable"},
     "ops.web.views.room_map": {
         "Building": "MapBuilding",
