@@ -73,7 +73,7 @@ CHANGES_MAX: Final = 500
 PLACEMENT_CHANGES_MAX: Final = 1_500
 """Maximum number of changes, and of amendments, in a `CorrectPlacements`. Undo needs one for each placement."""
 
-CATALOGS_MAX: Final = 1_024
+CATALOGS_MAX: Final = 8_192
 """Maximum number of catalogs over the lifetime of a cluster."""
 
 
