@@ -147,7 +147,7 @@ RENAMED: Final[dict[str, dict[str, str]]] = {
     "ops.web.rooms.pages.schedules.rooms": {"Detail": "RoomDetail"},
     "ops.web.rooms.pages.administration.system_status": {"Row": "ProcessRow"},
     "ops.web.rooms.pages.administration.terms": {
-        "List": "ops.web.rooms.pages.administration.room_list:CatalogUpload",
+        "List": "ops.web.rooms.pages.administration.pending_lists:CatalogUpload",
         "Term": "TermRow",
     },
     "ops.web.rooms.pages.schedules.week": {"Sheet": "WeekTimetable"},

@@ -13,6 +13,7 @@ from typing import Any, Final
 
 from ops.text.dates import date_in_words
 from ops.text.meeting_times import hours_in_words, join_with_and
+from ops.text.term_labels import term_in_sentence
 from ops.text.translations import Translations
 from projections.rooms.commands import DetailedReason, ReasonCode, ReasonValues
 from projections.rooms.decisions.blocking_requests import HeldRoom
@@ -57,10 +58,14 @@ def translate_refusal(reason: str | None, translate: Translations) -> str:
     return rename_collision_in_words(reason, translate)
 
 
-def rename_collision_in_words(reason: str | None, translate: Translations) -> str:
+def rename_collision_in_words(reason: str | None, translate: Translations, *, for_command: bool = False) -> str:
     """Describe a refused rename with its remedy, or return "" for another reason. The servers send it only as text."""
     match = re.fullmatch(_RENAME_COLLISION, reason or "")
-    return translate("room_names.collision", **match.groupdict()) if match else ""
+    if match is None:
+        return ""
+    name = match["term"]
+    term = translate("room_names.term", term=name) if for_command else term_in_sentence(name, translate)
+    return translate("room_names.collision", **match.groupdict() | {"term": term})
 
 
 def held_room_in_words(held: HeldRoom, translate: Translations) -> str:

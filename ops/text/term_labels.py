@@ -19,3 +19,10 @@ def term_label(name: str, translate: Translations, *, with_dates: bool = False) 
         first=date_with_year_in_words(first, translate),
         last=date_with_year_in_words(last_day_of_year(first), translate),
     )
+
+
+def term_in_sentence(name: str, translate: Translations) -> str:
+    """Return a text such as "term Fall", or a year's label with its dates."""
+    if first_day_in_name(name) is None:
+        return translate("room_names.term", term=name)
+    return term_label(name, translate, with_dates=True)

@@ -70,6 +70,17 @@ def plan_current_term(
     return CommandPlan(CurrentTermChosen(term), role, tuple(notes))
 
 
+def should_become_current(history: RequestHistory, config: ClusterConfig, term: str) -> bool:
+    """Return whether a term that gets real rooms would otherwise stay hidden behind a current term with sample rooms.
+
+    Trial bookings do not matter, because a term with sample rooms refuses requests once real rooms exist.
+    """
+    if term == config.current_term or first_day_in_name(term) is not None:
+        return False
+    has_other_real_rooms = any(not each.catalog.is_sample for name, each in history.terms.items() if name != term)
+    return history.directory.is_active and config.catalog is None and not has_other_real_rooms
+
+
 def plan_closing(actor: Actor, term: str, transaction_id: str = "") -> CommandPlan[CloseRequest]:
     return CommandPlan(CloseRequest(transaction_id or str(uuid4()), term), actor.operator_role())
 

@@ -14,6 +14,7 @@ from ops.config.catalog_file import configured_catalog
 from ops.errors import REFUSED
 from ops.services.errors import InvalidInput
 from ops.services.terms.room_names import NameConflict, RoomNames, RoomsOfTerm
+from ops.text.term_labels import term_in_sentence
 from ops.text.translations import Translations, get_translations
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.store import RequestHistory
@@ -29,7 +30,8 @@ class TwoRoomNames(InvalidInput):
         self.conflict = conflict
 
     def text(self, translate: Translations | None = None, name_field: Callable[[str], str] = str) -> str:
-        return _conflict_with_remedy(self.conflict, self.key, translate or get_translations("en"))
+        for_command = translate is None
+        return _conflict_with_remedy(self.conflict, self.key, translate or get_translations("en"), for_command)
 
 
 def check_term_dates(
@@ -61,24 +63,26 @@ def added_conflicts(before: RoomNames, after: RoomNames, changed_terms: Collecti
             yield NameConflict(term, other, added_matches)
 
 
-def room_name_warnings(history: RequestHistory, translate: Translations, term: str | None = None) -> list[str]:
+def room_name_warnings(
+    history: RequestHistory, translate: Translations, term: str | None = None, *, for_command: bool = False
+) -> list[str]:
     """Return a warning for each two overlapping terms that name a room differently, optionally only those of `term`."""
     warnings = []
     for conflict in RoomNames.of(history).conflicts():
         if term in (None, conflict.term.name, conflict.other_term.name):
-            warnings.append(_conflict_with_remedy(conflict, "room_names.repair", translate))
+            warnings.append(_conflict_with_remedy(conflict, "room_names.repair", translate, for_command))
     return warnings
 
 
-def conflict_in_words(conflict: NameConflict, translate: Translations) -> str:
+def conflict_in_words(conflict: NameConflict, translate: Translations, *, for_command: bool = False) -> str:
     """Name both terms and the first room's names in a sentence, and then the other rooms."""
     first, *others = conflict.matches
     text = translate(
         "room_names.same_space" if first.is_part else "room_names.same_room",
         room=first.room,
-        term=term_in_words(conflict.term, translate),
+        term=term_in_words(conflict.term, translate, for_command=for_command),
         other_room=first.other_room,
-        other_term=term_in_words(conflict.other_term, translate),
+        other_term=term_in_words(conflict.other_term, translate, for_command=for_command),
     )
     if not others:
         return text
@@ -88,13 +92,13 @@ def conflict_in_words(conflict: NameConflict, translate: Translations) -> str:
     return f"{text} {translate('room_names.more', count=len(others), pairs=', '.join(pairs))}"
 
 
-def term_in_words(term: RoomsOfTerm, translate: Translations) -> str:
-    """Name a term within a sentence. A year is named by its dates."""
-    if term.is_year and term.calendar is not None:
+def term_in_words(term: RoomsOfTerm, translate: Translations, *, for_command: bool = False) -> str:
+    """Name a term within a sentence. Commands call a year a calendar, as in their prompts."""
+    if for_command and term.is_year and term.calendar is not None:
         return translate("room_names.year", first=term.calendar.first, last=term.calendar.last)
-    return translate("room_names.term", term=term.name)
+    return term_in_sentence(term.name, translate)
 
 
-def _conflict_with_remedy(conflict: NameConflict, remedy_key: str, translate: Translations) -> str:
+def _conflict_with_remedy(conflict: NameConflict, remedy_key: str, translate: Translations, for_command: bool) -> str:
     remedy = translate("room_names.list_parts" if conflict.matches[0].is_part else remedy_key)
-    return f"{conflict_in_words(conflict, translate)} {remedy}"
+    return f"{conflict_in_words(conflict, translate, for_command=for_command)} {remedy}"

@@ -18,7 +18,7 @@ from projections.rooms.domain.headcount import unseated_people
 from projections.rooms.domain.name_matching import find_similar_term
 from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.history.store import RequestHistory
+from projections.rooms.history.store import RELEASED, RequestHistory
 from projections.rooms.policies.best_fit import rooms_suitable_for
 from projections.rooms.queries.catalog_preview import CatalogPreview, preview_catalog, requests_losing_rooms
 from projections.rooms.queries.event_log import EventLogReader
@@ -142,6 +142,22 @@ def _unsuited_classes(
 
 def _has_feature(catalog: Catalog, room: str, feature: str) -> bool:
     return bool(rooms_suitable_for(catalog, Requirements(needs=(feature,))) >> catalog.ids.index(room) & 1)
+
+
+def ends_import_undo(history: RequestHistory, rooms: TermRoomList) -> bool:
+    """Return whether a list changes a term in which undoing an import could still reinstate released bookings."""
+    term = history.terms.get(rooms.term)
+    if term is None or set(term.catalog.current_rooms) == set(rooms.catalog.current_rooms):
+        return False
+    last_change_seq = max((term.opened_seq, *term.catalog_change_seqs, *term.date_change_seqs))
+    for booking in history.bookings(rooms.term, [RELEASED]):
+        if booking.ended_seq <= last_change_seq or booking.release is None or not booking.release.by_import:
+            continue
+        # An undo withdraws an import's bookings in the same way, but cannot itself be undone.
+        attribution = history.attribution(booking.ended_seq)
+        if attribution is not None and attribution.import_id:
+            return True
+    return False
 
 
 def plan_opening(

@@ -42,9 +42,10 @@ class RenameStep(NamedTuple):
     def rooms(self) -> TermRoomList:
         return TermRoomList(self.term.name, self.term.catalog, tuple(self.renamed.items()))
 
-    def describe(self, translate: Translations) -> str:
+    def describe(self, translate: Translations, *, for_command: bool = False) -> str:
         renames = ", ".join(f"{old} → {new}" for old, new in self.renamed.items())
-        return translate("room_names.step", term=term_in_words(self.term, translate), renames=renames)
+        term = term_in_words(self.term, translate, for_command=for_command)
+        return translate("room_names.step", term=term, renames=renames)
 
 
 class RefusedStep(NamedTuple):

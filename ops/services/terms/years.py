@@ -19,6 +19,7 @@ from ops.services.terms.date_changes import DateChange, plan_dates
 from ops.services.terms.date_preview import has_bookings
 from ops.services.terms.name_conflicts import TwoRoomNames
 from ops.services.terms.opening import TermRoomList, plan_opening
+from ops.services.terms.room_changes import apply_room_changes, find_changes_since
 from ops.services.terms.room_names import NameConflict, RoomNames, rooms_by_name
 from ops.services.terms.term_dates import find_term_calendar
 from ops.services.terms.term_rules import copied_rules, plan_rules
@@ -143,6 +144,12 @@ def plan_year_opening(
 
 def _rooms_for_year(history: RequestHistory, year: Year, overlapping: Sequence[str]) -> Catalog:
     """Return the rooms of a new year. Raises TwoRoomNames if two of its terms name a room differently."""
+    catalog = _merge_rooms_of_terms(history, year, overlapping)
+    # The source is usually the running term, which does not get the changes that are made for later terms.
+    return apply_room_changes(catalog, find_changes_since(history, year.source))
+
+
+def _merge_rooms_of_terms(history: RequestHistory, year: Year, overlapping: Sequence[str]) -> Catalog:
     names = RoomNames.of(history)
     # The year can have only one of the names, even if the two terms do not overlap each other.
     for term, other in combinations(map(names.terms.__getitem__, overlapping), 2):

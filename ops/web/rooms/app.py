@@ -22,7 +22,19 @@ from ops.web.live.log_follower import LogFollower
 from ops.web.live.log_verification import LogVerifier
 from ops.web.live.overviews import publish_hourly_ticks
 from ops.web.rooms.pages import today, tour
-from ops.web.rooms.pages.administration import access, log, new_term, system_status, term_dates, term_rules, terms
+from ops.web.rooms.pages.administration import (
+    access,
+    log,
+    new_term,
+    removed_rooms,
+    room_edit,
+    room_list,
+    system_status,
+    term_dates,
+    term_rules,
+    terms,
+)
+from ops.web.rooms.pages.administration.pending_lists import PendingLists
 from ops.web.rooms.pages.approvals import answers, requester_schedule
 from ops.web.rooms.pages.bookings import (
     booking,
@@ -55,6 +67,7 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
     verifier = LogVerifier(config)
     commands = CommandSender(config, follower)
     uploads: Uploads[ImportJob] = Uploads()
+    room_lists: PendingLists = Uploads()
     previews = CorrectionPreviews(config, follower)
     answer_results: answers.ResultStore = Uploads(answers.RESULTS_KEPT)
 
@@ -102,7 +115,10 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
             *import_undo.build_routes(config, follower),
             *term_dates.build_routes(config, follower, map_builder, commands),
             *term_rules.build_routes(config, follower, map_builder, commands),
-            *terms.build_routes(follower, map_builder, commands, config, FileStore(directory)),
+            *terms.build_routes(follower, map_builder, commands, config, FileStore(directory), room_lists),
+            *room_list.build_routes(follower, commands, config, room_lists),
+            *room_edit.build_routes(config, follower.history, room_lists),
+            *removed_rooms.build_routes(config, follower.history),
             *new_term.build_routes(config, follower.history, commands),
             *file_downloads.build_routes(config, follower, FileStore(directory)),
             *example_files.build_routes(config),

@@ -79,4 +79,4 @@ def _read_name_warnings(cluster: ClusterOptions) -> list[str]:
         history = local_log(cluster).kept() or local_log(cluster).stored()
     except (OperationError, ConfigError, LogError, PermissionError):  # this machine may have no cluster, or no log
         return []
-    return room_name_warnings(history, get_translations("en"))
+    return room_name_warnings(history, get_translations("en"), for_command=True)

@@ -18,8 +18,8 @@ from ops.errors import REFUSED, OperationError
 from ops.services.plans import Actor, CommandPlan
 from ops.services.server_requests import refusal_error
 from ops.services.terms.name_conflicts import check_term_dates
-from ops.services.terms.opening import plan_opening
-from ops.services.terms.renames import RenameStep, find_refused_step
+from ops.services.terms.opening import TermRoomList, plan_opening
+from ops.services.terms.renames import find_refused_step
 from ops.services.terms.term_dates import find_term_calendar
 from ops.services.terms.years import plan_year_additions
 from ops.text.formatting import printable_text
@@ -51,29 +51,30 @@ def check_room_names(cluster: ClusterOptions, term: str, dates: SetTermDates | N
         check_term_dates(history, config, term, dates and changed_calendar(old_calendar, dates))
 
 
-def rename_in_other_terms(
+def change_other_terms(
     cluster: ClusterOptions,
     config: ClusterConfig,
-    steps: Sequence[RenameStep],
+    steps: Sequence[TermRoomList],
     own_plan: CommandPlan[OpenRequest],
     retry_command: str,
 ) -> None:
     """Dry-run the steps and the term's own list, and then send the steps. Raises OperationError."""
     translate = get_translations("en")
     actor = Actor.with_key(own_plan.role)
-    plans = [plan_opening(actor, step.rooms, may_release=False) for step in steps]
+    plans = [plan_opening(actor, step, may_release=False) for step in steps]
     [refused] = local_log(cluster).query_state(lambda state: [find_refused_step(state, [*plans, own_plan])])
     if refused is not None:
-        reason = rename_collision_in_words(refused.refusal.reason, translate) or refused.refusal.reason
-        raise OperationError(
-            printable_text(f"{translate('room_names.step_refused', term=refused.term)} {reason}"), REFUSED
-        )
-    for step, plan in zip(steps, plans, strict=True):
+        problem = translate("room_names.step_refused", term=translate("room_names.term", term=refused.term))
+        reason = refused.refusal.reason
+        reason = rename_collision_in_words(reason, translate, for_command=True) or reason
+        raise OperationError(printable_text(f"{problem} {reason}"), REFUSED)
+    for plan in plans:
+        term = printable_text(plan.command.term)
         answer = Sender(config).send(plan.command, plan.role)
         if isinstance(answer, Res):
-            echo(f"The rename is not finished. To finish it, run:\n  {retry_command}", err=True)
-            raise refusal_error(f"rename the rooms of term {printable_text(step.term.name)}", answer)
-        echo(printable_text(f"Renamed {step.describe(translate)}"), err=True)
+            echo(f"The change is not finished. To finish it, run:\n  {retry_command}", err=True)
+            raise refusal_error(f"change the rooms of term {term}", answer)
+        echo(f"Changed the rooms of term {term}", err=True)
 
 
 def add_rooms_to_years(config: ClusterConfig, history: RequestHistory | None, principal: Principal, term: str) -> None:

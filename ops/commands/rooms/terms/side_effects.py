@@ -29,7 +29,8 @@ def with_side_effects(
             effect = "now see the term" if is_published else "do not see the term; to show it, use --publish"
             notes.append(f"note: lecturers, visitors and calendar feeds {effect}")
     translate = get_translations("en")
-    warnings = [*term_warnings(history, name, translate), *room_name_warnings(history, translate, name)]
+    name_warnings = room_name_warnings(history, translate, name, for_command=True)
+    warnings = [*term_warnings(history, name, translate), *name_warnings]
     notes += [f"warning: {warning}" for warning in warnings]
     fields = {**details.fields, "opened": is_new, "warnings": warnings}
     return ReplyDetails(fields, [*details.lines, *map(printable_text, notes)])

@@ -26,7 +26,13 @@ from ops.commands.rooms.options.import_files import (
     read_room_file,
     room_list_options,
 )
-from ops.commands.rooms.terms.overlapping_terms import add_rooms_to_years, read_current_history, rename_in_other_terms
+from ops.commands.rooms.terms.overlapping_terms import add_rooms_to_years, change_other_terms, read_current_history
+from ops.commands.rooms.terms.room_list_notes import (
+    note_ended_undos,
+    note_removed_rooms,
+    note_unchanged_terms,
+    print_later_changes,
+)
 from ops.commands.rooms.terms.side_effects import with_side_effects
 from ops.commands.terminal.abbreviations import room_list
 from ops.commands.terminal.confirmation import ask_confirmation, yes_option
@@ -35,17 +41,20 @@ from ops.commands.terminal.output import output_option
 from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions
 from ops.config.command_lines import pasteable_command, pasteable_option
+from ops.config.time_zone import today
 from ops.errors import REFUSED, OperationError
 from ops.services.logged_settings import current_configuration
 from ops.services.plans import Actor
 from ops.services.server_requests import send_directory_change
+from ops.services.terms.later_terms import plan_later_terms
+from ops.services.terms.lifecycle import should_become_current
 from ops.services.terms.opening import (
     TermRoomList,
     allocations_released_by,
     plan_opening,
     preview_room_list,
 )
-from ops.services.terms.renames import RenameStep, RoomListChange
+from ops.services.terms.renames import RoomListChange
 from ops.text.formatting import format_count, printable_text
 from ops.text.output_formats import JSON, TABLE
 from ops.text.translations import get_translations
@@ -93,6 +102,7 @@ def _parse_rename(value: str) -> tuple[str, str]:
     help="The room OLD is named NEW in the file. May be repeated.",
 )
 @click.option("--all-terms", is_flag=True, help="Give the rooms the file's names in overlapping terms too.")
+@click.option("--later-terms", is_flag=True, help="Copy changed seats, features and reservations to later terms.")
 @click.option("--keep-allocations", is_flag=True, help="Refuse rather than release allocations of sample rooms.")
 @yes_option
 @as_option
@@ -103,6 +113,7 @@ def open_term(
     file: Path,
     renamed: Names,
     all_terms: bool,
+    later_terms: bool,
     keep_allocations: bool,
     yes: bool,
     principal: Principal,
@@ -121,7 +132,10 @@ def open_term(
 
     A room must have one name in terms that overlap, so a file that would give it another is refused. --all-terms
     renames it in each of those terms, after a dry run; if that is interrupted, repeat the command. New rooms are also
-    added to the years that TERM overlaps. All this needs an up-to-date log on this machine.
+    added to the years that TERM overlaps.
+
+    --later-terms copies the changed seats, features and reservations to the later terms and to the years, in the same
+    way. It never removes a room from them. Both options need an up-to-date log on this machine.
 
     Exit status 0 if the term has these rooms, 1 if the file has a problem or the servers refuse, 3 if no primary was
     reached or the outcome is unknown, 130 after Ctrl-C. If the outcome is unknown, the command to retry is printed.
@@ -131,6 +145,7 @@ def open_term(
       aulario term open 2037-2 --rooms rooms.xlsx --dir cluster
       aulario term open 2037-2 --rooms rooms.csv --kind "Workshop=lab" --yes -o json
       aulario term open 2037-2 --rooms rooms.csv --renamed "Oak=Oak Hall" --all-terms
+      aulario term open 2037-2 --rooms rooms.csv --later-terms
     """
     config = current_configuration(cluster, local_log(cluster))
     faculties = config.faculty_names()
@@ -141,10 +156,9 @@ def open_term(
         raise OperationError(f"{file}: {format_count(len(room_import.problems), 'problem')}; nothing was sent", REFUSED)
     rooms = TermRoomList(name, room_import.catalog, renamed)
     history = read_current_history(cluster)  # without one, the servers refuse ambiguous changes
-    if history is None and all_terms:
-        raise OperationError(
-            "--all-terms needs an up-to-date log on this machine; run the command on a server", REFUSED
-        )
+    if history is None and (all_terms or later_terms):
+        option = "--all-terms" if all_terms else "--later-terms"
+        raise OperationError(f"{option} needs an up-to-date log on this machine; run the command on a server", REFUSED)
     effects = None if history is None else preview_room_list(history, rooms, get_translations("en"))
     if effects is not None and effects.changes is not None and not effects.changes.is_sample:
         for kind, lines in effects.lines_by_kind.items():
@@ -156,14 +170,23 @@ def open_term(
             keep_allocations = not effects.losing  # the user is about to agree to a change that releases nothing
         renamed = (*renamed, *_confirm_renames(effects.changes))
     rooms = rooms._replace(renamed=renamed)
-    steps: Sequence[RenameStep] = ()
+    common_options = cluster.cluster_flag, principal_retry_option(principal)
+    steps: Sequence[TermRoomList] = ()
+    is_first_term = False
     if history is not None:
         rooms, steps = _compare_with_other_terms(RoomListChange(history, config, rooms), all_terms)
+        if later_terms:
+            steps = plan_later_terms(history, config, rooms, today(), steps)
+            print_later_changes(history, steps)
+        else:
+            note_unchanged_terms(history, config, rooms)
+        note_ended_undos(history, [rooms, *steps])
+        note_removed_rooms(history, config, rooms, *common_options)
+        is_first_term = should_become_current(history, config, name)
     plan = plan_opening(Actor.with_key(principal), rooms, may_release=not keep_allocations)
     request = plan.command
     validate_request(request, principal)
     ask_confirmation(f"Give term {printable_text(name)} these {format_count(len(room_import.rooms), 'room')}?", yes)
-    cluster_flags = cluster.cluster_flag
     retry_command = pasteable_command(
         "term open",
         [name],
@@ -171,11 +194,11 @@ def open_term(
         *pasteable_room_options(room_import, **read_options),
         *(pasteable_option("--renamed", f"{old}={new}") for old, new in renamed),
         "--all-terms" if all_terms else "",
+        "--later-terms" if later_terms else "",
         "--keep-allocations" if keep_allocations else "",
         "--forget-answers" if read_options["forget_answers"] else "",
         "--yes",
-        cluster_flags,
-        principal_retry_option(principal),
+        *common_options,
     )
 
     def finish(receipt: Receipt | None) -> ReplyDetails:
@@ -186,23 +209,27 @@ def open_term(
                 echo(f"warning: {error}; to keep the answers, run `{retry_command}`", err=True)
         new_history = local_log(cluster).after(receipt)
         add_rooms_to_years(config, new_history, principal, name)
+        if is_first_term:  # only a note, because a script may open a later term first
+            use_command = pasteable_command("term use", [name], *common_options)
+            note = f"note: the current term has sample rooms; to use this one instead, run `{use_command}`"
+            echo(printable_text(note), err=True)
         return _describe_change(new_history, name, receipt)
 
     if steps:
-        rename_in_other_terms(cluster, config, steps, plan, retry_command)
+        change_other_terms(cluster, config, steps, plan, retry_command)
     send_and_print_reply(config, request, principal, ReplyOptions(retry_command, cluster, output), finish)
 
 
-def _compare_with_other_terms(change: RoomListChange, all_terms: bool) -> tuple[TermRoomList, Sequence[RenameStep]]:
+def _compare_with_other_terms(change: RoomListChange, all_terms: bool) -> tuple[TermRoomList, Sequence[TermRoomList]]:
     """Return the term's list, and print and return the renames in other terms. Raises TwoRoomNames."""
     rooms, steps = change.plan(all_terms=all_terms)
     for step in steps:
-        echo(printable_text(f"Also rename {step.describe(get_translations('en'))}"), err=True)
+        echo(printable_text(f"Also rename {step.describe(get_translations('en'), for_command=True)}"), err=True)
     for old, new in change.possible_renames().items():
         options = f"{pasteable_option('--renamed', f'{old}={new}')} --all-terms"
         note = f"note: an overlapping term still has {old}; if {new} is the same room, use {options}"
         echo(printable_text(note), err=True)
-    return rooms, steps
+    return rooms, [step.rooms for step in steps]
 
 
 def _print_requests_losing_rooms(lifecycles: Sequence[RequestLifecycle], output: str) -> None:

@@ -1,231 +1,169 @@
-"""Internal: /periodos/lista, the upload and the preview of a term's room list."""
+"""Internal: /periodos/lista/KEY, which previews a room list and saves it."""
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Awaitable, Callable, Iterable, Sequence
+from collections.abc import Sequence
 from functools import partial
-from typing import Final, NamedTuple
-from urllib.parse import parse_qs
-from uuid import uuid4
+from uuid import NAMESPACE_OID, uuid4, uuid5
 
-from starlette.concurrency import run_in_threadpool
 from starlette.datastructures import FormData
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
-from es.name_validation import clean_text, find_name_error
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.messages import DirectoryRequest
 from nodes.rooms.wire.schema import Res
-from ops.lists.files.diagnostics import InvalidImportFile
-from ops.lists.rooms import RoomImport, read_rooms
+from ops.config.time_zone import today
+from ops.errors import OperationError
 from ops.services.errors import InvalidInput
-from ops.services.terms.name_conflicts import TwoRoomNames
+from ops.services.terms.later_terms import plan_later_terms
+from ops.services.terms.lifecycle import plan_current_term
 from ops.services.terms.opening import (
-    RoomListEffects,
     TermRoomList,
-    check_name_is_not_reserved,
-    find_source_term,
     plan_opening,
-    preview_room_list,
 )
+from ops.services.terms.removed_rooms import find_removed_rooms
 from ops.services.terms.renames import RoomListChange
-from ops.text.diagnostics import diagnostics_in_words
-from ops.text.room_ranges import TO
-from ops.web.actions.commands import CHANGED, CommandSender, operator_principal, parse_displayed_seq
+from ops.text.refusals import rename_collision_in_words
+from ops.web.actions.commands import CHANGED, CommandSender, parse_displayed_seq
 from ops.web.actions.page_action import PageAction
-from ops.web.actions.uploads import FileReview, Uploads, estimate_parsed_bytes
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.administration.drafts import start_as_draft
 from ops.web.rooms.pages.administration.overlapping_terms import (
     add_rooms_to_years,
-    preview_other_terms,
-    rename_in_other_terms,
+    change_other_terms,
+    interruption_in_words,
 )
-from ops.web.rooms.pages.uploads.import_columns import ROOM_FILES, ColumnChooser
-from ops.web.rooms.pages.uploads.import_values import build_column_form
+from ops.web.rooms.pages.administration.pending_lists import PATH, CatalogUpload, PendingList, PendingLists, RoomEdit
+from ops.web.rooms.pages.administration.removed_rooms import url_after_saving
+from ops.web.rooms.pages.administration.room_list_preview import (
+    LATER_TERMS_FIELD,
+    SEPARATOR,
+    USE_TERM_FIELD,
+    offers_current_term,
+    render_preview,
+)
 from ops.web.routes import Access, PageRoute
-from ops.web.server import render_template, translations_for
-from ops.web.sessions import current_user
-from ops.web.views.links import day_url
+from ops.web.server import translations_for
 from ops.web.views.localization import (
-    import_error_in_words,
     redirect_with_refusal,
-    sheet_names_from_form,
 )
 from projections.rooms.commands import ACCEPTED
-from projections.rooms.domain.catalog import Room
+from projections.rooms.domain.catalog import Catalog
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.catalog_preview import requests_losing_rooms
-
-PATH: Final = "/periodos/lista"
-SEPARATOR: Final = "\t"
-"""Separates a room's old and new id in a form field. Ids cannot contain it."""
-
-
-class CatalogUpload(NamedTuple):
-    """An uploaded room list for a term. `transaction_id` identifies the command that opens the term with it.
-
-    `is_new_term` describes the time of the upload, so that it still holds when the command is retried.
-    `earlier_form` has the fields of the previous preview, if the file was read again (see columns.js).
-    """
-
-    term: str
-    name: str
-    room_import: RoomImport
-    transaction_id: str
-    review: FileReview
-    is_new_term: bool
-    earlier_form: dict[str, list[str]]
 
 
 def build_routes(
-    follower: LogFollower,
-    sender: CommandSender,
-    config: ClusterConfig,
-    show_terms_page: Callable[..., Awaitable[Response]],
+    follower: LogFollower, sender: CommandSender, config: ClusterConfig, pending_lists: PendingLists
 ) -> Sequence[PageRoute]:
-    """Return the routes of room lists. `show_terms_page` renders the page with the upload form."""
-    uploads: Uploads[CatalogUpload] = Uploads()
-    chooser = ColumnChooser(ROOM_FILES)
+    history = follower.history
 
-    async def upload_room_list(request: Request) -> Response:
-        """Parse an uploaded room list and redirect to its preview."""
-        form = await read_form(request, accepts_file=True)
-        translate = translations_for(request)
-        term = clean_text(str(form.get("periodo", "")))
-        file = await chooser.read_uploaded_file(request, form)
-        show_again = partial(
-            show_terms_page, request, 400, typed=term, sheets=sheet_names_from_form(form), columns=form.get("columnas")
-        )
-        if find_name_error(term):
-            return await show_again(error=translate("terms.wrong_name"))
-        try:
-            check_name_is_not_reserved(follower.history, term)
-        except InvalidInput as error:
-            return await show_again(error=error.text(translate))
-        if file is None:
-            return await show_again(error=translate("lists.no_file"))
-        try:
-            room_import = await run_in_threadpool(
-                read_rooms,
-                file.data,
-                columns=file.columns,
-                sheets=file.sheets,
-                faculties=config.faculty_names(),
-                answers=file.answers,
-                directory=follower.history.directory,
-            )
-        except InvalidImportFile as invalid:
-            problem = f"{file.name}: {import_error_in_words(invalid, translate)}"
-            return chooser.render_correctable_error(request, file, invalid) or await show_again(error=problem)
-        review = chooser.store_for_review(file, room_import)
-        is_new_term = term not in follower.history.terms
-        earlier_form = parse_qs(str(form.get("pendientes", "")))
-        upload = CatalogUpload(term, file.name, room_import, str(uuid4()), review, is_new_term, earlier_form)
-        row_count = len(room_import.rooms) + len(room_import.problems)
-        key = uploads.store(upload, estimate_parsed_bytes(file.data, row_count))
-        return RedirectResponse(f"{PATH}/{key}{'?sin_reglas=1' if 'sin_reglas' in form else ''}", 303)
+    def requested_list(request: Request) -> PendingList:
+        pending = pending_lists.get(request.path_params["key"])
+        if pending is None:
+            raise HTTPException(404, translations_for(request)("lists.gone"))
+        return pending
 
-    async def show_room_list(request: Request, error: str = "", form: FormData | None = None) -> Response:
-        upload = uploads.get(request.path_params["key"])
-        translate = translations_for(request)
-        if upload is None:
-            raise HTTPException(404, translate("lists.gone"))
-        history, room_import = follower.history, upload.room_import
-        effects, losing, changes = RoomListEffects(None, (), {})
-        other_terms = None
-        if room_import.catalog is not None:
-            rooms = TermRoomList(upload.term, room_import.catalog)
-            effects, losing, changes = preview_room_list(history, rooms, translate)
-            # The list is refused unless the user confirms these renames.
-            rooms = rooms._replace(renamed=tuple(effects.questions.items()) if effects else ())
-            other_terms = preview_other_terms(RoomListChange(history, config, rooms), translate)
-        source = "" if upload.term in history.terms else find_source_term(history)
-        rules = history.rules(source or upload.term)
-        catalog = room_import.catalog
-        if rules and catalog and effects:
-            new_ids = {**effects.renamed, **effects.questions}
-            rules = rules.with_room_list(history.terms[upload.term].catalog, catalog, new_ids)
-        return render_template(
-            request,
-            "rooms/room_list.html",
-            400 if error else 200,
-            error=error,
-            other_terms=other_terms,
-            earlier_form=upload.earlier_form if form is None else {name: form.getlist(name) for name in form},
-            rules_source=source if rules else "",
-            unmatched_names=rules.unmatched_names(catalog) if rules and catalog else (),
-            upload=upload,
-            column_form=build_column_form(room_import.column_table.by_priority, ROOM_FILES, translate),
-            buildings=_building_rows(room_import.rooms),
-            effects=effects,
-            seq=history.seq,
-            losing=losing,
-            changes=changes,
-            notes=diagnostics_in_words(room_import.notes, translate),
-            problems=diagnostics_in_words(room_import.problems, translate),
-            is_operator=operator_principal(current_user(request)) is not None,
-        )
+    async def show_room_list(request: Request) -> Response:
+        return render_preview(request, history, config, requested_list(request))
 
     async def apply_room_list(request: Request) -> Response:
+        """Save the other terms' lists, and then the term's own. Until then, a repeat still finds what it changes."""
         form = await read_form(request)
-        upload = uploads.get(request.path_params["key"])
-        if upload is None or upload.room_import.catalog is None:
-            raise HTTPException(404, translations_for(request)("lists.gone"))
-        names = [str(pair).partition(SEPARATOR) for pair in form.getlist("renombra")]
-        renamed_rooms = tuple((old, new) for old, _, new in names if old and new)
-        rooms = TermRoomList(upload.term, upload.room_import.catalog, renamed_rooms)
-        losing = partial(requests_losing_rooms, follower.history, *rooms)
-        displayed = losing(parse_displayed_seq(form, follower))
-        if not set(losing()) <= set(displayed):
+        translate = translations_for(request)
+        pending = requested_list(request)
+        catalog = pending.catalog(history)
+        if catalog is None:
+            raise HTTPException(404, translate("lists.gone"))
+        show_problem = partial(render_preview, request, history, config, pending, form=form)
+        rooms = TermRoomList(pending.term, catalog, _confirmed_renames(form))
+        displayed_seq = parse_displayed_seq(form, follower)
+        displayed_losses = requests_losing_rooms(history, *rooms, displayed_seq)
+        if not set(requests_losing_rooms(history, *rooms)) <= set(displayed_losses):
             return RedirectResponse(f"{request.url.path}?rechazo={CHANGED}", 303)
-        action = PageAction(request, "gave a term its rooms", term=upload.term)
         try:
-            rooms, steps = RoomListChange(follower.history, config, rooms).plan(all_terms="todos" in form)
-        except TwoRoomNames as error:
-            return await show_room_list(request, error.text(translations_for(request)), form)
+            rooms, renames = RoomListChange(history, config, rooms).plan(all_terms="todos" in form)
+            steps = [rename.rooms for rename in renames]
+            if LATER_TERMS_FIELD in form:
+                steps = plan_later_terms(history, config, rooms, today(), steps)
+        except InvalidInput as error:
+            return show_problem(error.text(translate))
+        displayed_version = _list_version(history, pending.term, displayed_seq)
+        if steps and displayed_version != _list_version(history, pending.term, history.seq):
+            # The steps would copy other changes than the preview showed.
+            return RedirectResponse(f"{request.url.path}?rechazo={CHANGED}", 303)
+
+        removed_rooms = find_removed_rooms(history, rooms)
+        action = PageAction(request, "gave a term its rooms", term=pending.term)
+        # A form that is sent twice is one command, but a preview that is opened again over a newer list is another.
+        transaction_id = str(uuid5(NAMESPACE_OID, f"{request.path_params['key']} {displayed_version}"))
         plan = plan_opening(
-            action.person.actor, rooms, may_release=bool(displayed), transaction_id=upload.transaction_id
+            action.person.actor, rooms, may_release=bool(displayed_losses), transaction_id=transaction_id
         )
-        if steps and (problem := await rename_in_other_terms(request, sender, config, follower.history, steps, plan)):
-            return await show_room_list(request, problem, form)
+        if steps and (problem := await change_other_terms(request, sender, config, history, steps, plan)):
+            return show_problem(problem)
         answer = await action.send(sender, plan.command, plan.role)
         if answer is None or isinstance(answer, Res):
-            return redirect_with_refusal(request.url.path, answer, translations_for(request))
+            if steps:
+                return show_problem(interruption_in_words(steps, pending.term, answer, translate))
+            if answer is not None and (collision := rename_collision_in_words(answer.reason, translate)):
+                return show_problem(collision)
+            return redirect_with_refusal(request.url.path, answer, translate)
+        if isinstance(pending, RoomEdit):
+            return RedirectResponse(pending.week_url, 303)
+        failure = await finish_upload(request, form, pending, catalog)
+        return failure or RedirectResponse(url_after_saving(history, config, pending.term, removed_rooms), 303)
+
+    async def finish_upload(
+        request: Request, form: FormData, upload: CatalogUpload, catalog: Catalog
+    ) -> Response | None:
+        """Take the steps that follow a saved file. Return a response only if one fails."""
+        translate = translations_for(request)
+        show_problem = partial(render_preview, request, history, config, upload, form=form)
+        draft_failure = None
         if upload.is_new_term:
             source = str(form.get("reglas", ""))
-            if failure := await start_as_draft(request, sender, follower.history, upload.term, rooms.catalog, source):
-                return failure
+            draft_failure = await start_as_draft(request, sender, history, upload.term, catalog, source)
+        # A failed draft leads to another page, which could not repeat this step.
+        is_chosen = USE_TERM_FIELD in form and offers_current_term(history, config, upload)
+        if is_chosen and not await make_current(request, upload.term):
+            return show_problem(translate("terms.not_made_current", term=upload.term))
+        if draft_failure:
+            return draft_failure
         if (answers := upload.room_import.answers_to_save) is not None:
             action = PageAction(request, "kept the answers for a room list", term=upload.term)
-            answer = await action.send(sender, DirectoryRequest(str(uuid4()), answers), plan.role)
+            answer = await action.send(sender, DirectoryRequest(str(uuid4()), answers))
             if answer is None or (isinstance(answer, Res) and answer.status != ACCEPTED):
-                return redirect_with_refusal(request.url.path, answer, translations_for(request))
-        if not await add_rooms_to_years(request, sender, follower.history, upload.term):
-            problem = translations_for(request)("room_names.year_not_updated", term=upload.term)
-            return await show_room_list(request, problem, form)
-        return RedirectResponse(day_url(upload.term, None), 303)
+                return redirect_with_refusal(request.url.path, answer, translate)
+        if not await add_rooms_to_years(request, sender, history, upload.term):
+            return show_problem(translate("room_names.year_not_updated", term=upload.term))
+        return None
+
+    async def make_current(request: Request, term: str) -> bool:
+        action = PageAction(request, "chose the current term", term=term)
+        try:
+            plan = plan_current_term(lambda: history, config, action.person.actor, term)
+        except OperationError:  # the read model does not have the new term yet
+            return False
+        answer = await action.send(sender, DirectoryRequest(str(uuid4()), plan.command), plan.role)
+        return answer is not None and (not isinstance(answer, Res) or answer.status == ACCEPTED)
 
     return [
-        PageRoute(PATH, show_terms_page, Access.STAFF),  # reached by a login or language switch after an upload error
-        PageRoute(PATH, upload_room_list, Access.OPERATORS, methods=["POST"]),
         PageRoute(PATH + "/{key}", show_room_list, Access.STAFF),
         PageRoute(PATH + "/{key}", apply_room_list, Access.OPERATORS, methods=["POST"]),
-        chooser.build_route(),
     ]
 
 
-def _building_rows(rooms: Iterable[Room]) -> Sequence[tuple[str, int, int, int, str]]:
-    """Return one row per building: its name, its classrooms, labs and joined rooms, and its capacity range."""
-    counts: dict[str, Counter[str]] = {}
-    seats: dict[str, set[int]] = {}
-    for room in rooms:
-        counts.setdefault(room.building, Counter())["joined" if room.parts else room.kind] += 1
-        seats.setdefault(room.building, set()).add(room.seats)
-    return [
-        (name, count["classroom"], count["lab"], count["joined"], TO.join(map(str, sorted({min(sizes), max(sizes)}))))
-        for (name, count), sizes in zip(counts.items(), seats.values(), strict=True)
-    ]
+def _confirmed_renames(form: FormData) -> tuple[tuple[str, str], ...]:
+    names = [str(pair).partition(SEPARATOR) for pair in form.getlist("renombra")]
+    return tuple((old, new) for old, _, new in names if old and new)
+
+
+def _list_version(history: RequestHistory, name: str, seq: int) -> int:
+    """Return the event that gave a term the rooms that it had after event `seq`, or 0."""
+    term = history.terms.get(name)
+    list_seqs = () if term is None else (term.opened_seq, *term.catalog_change_seqs)
+    return max((list_seq for list_seq in list_seqs if list_seq <= seq), default=0)

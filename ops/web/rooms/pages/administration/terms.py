@@ -29,8 +29,9 @@ from ops.web.actions.page_action import PageAction
 from ops.web.actions.permissions import may_request_rooms
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
-from ops.web.rooms.pages.administration import room_list
+from ops.web.rooms.pages.administration import room_list_upload
 from ops.web.rooms.pages.administration.import_list import import_rows_by_term
+from ops.web.rooms.pages.administration.pending_lists import PendingLists
 from ops.web.rooms.pages.uploads.file_downloads import downloadable_files
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
@@ -66,6 +67,7 @@ def build_routes(
     sender: CommandSender,
     config: ClusterConfig,
     store: FileStore,
+    pending_lists: PendingLists,
 ) -> Sequence[PageRoute]:
     """Return the routes of the term pages."""
     import_index = ImportIndex(follower.history)
@@ -154,7 +156,7 @@ def build_routes(
     return [
         PageRoute(PATH, show_terms_page, Access.STAFF),
         PageRoute(f"{PATH}/actual", set_current_term, Access.OPERATORS, methods=["POST"]),
-        *room_list.build_routes(follower, sender, config, show_terms_page),
+        *room_list_upload.build_routes(follower, config, pending_lists, show_terms_page),
         PageRoute(f"{PATH}/cerrar", show_close_term_form, Access.STAFF),
         PageRoute(f"{PATH}/cerrar", close_term, Access.OPERATORS, methods=["POST"]),
     ]

@@ -19,6 +19,7 @@ from ops.web.rooms.pages.schedules.search import render_search_page
 from ops.web.server import render_template, translations_for
 from ops.web.views.class_week import ClassWeek, SubjectWeek
 from ops.web.views.links import INSTRUCTOR, PROGRAM, ROOM, SECTION, absolute_url, url_with_query
+from ops.web.views.room_edit_link import offered_edit_url
 from ops.web.views.room_map import RoomMapBuilder
 from ops.web.views.schedule_blocks import (
     SYMBOLS,
@@ -97,6 +98,11 @@ def render_week_page(
         room_days = {}
         hours, columns = _build_class_columns(classes)
     week = context.week_of(context.day)
+    edit_url = ""
+    if room and not audience.is_public:
+        # Between terms, the page shows the room as the year lists it.
+        listing_term = context.builder_on(context.day, name).schedule.term
+        edit_url = offered_edit_url(request, history, listing_term, name, str(context.day))
     calendar_url = url_with_query(
         f"{audience.week_path}.ics", {"periodo": context.term_parameter and term, kind: names}
     )
@@ -127,6 +133,7 @@ def render_week_page(
         symbols=SYMBOLS,
         closures=() if audience.is_public else _week_closure_notes(history, context, room_days),
         corrections=corrections_for(term, name) if room else (),
+        edit_url=edit_url,
         previous=context.day - timedelta(weeks=1),
         following=context.day + timedelta(weeks=1),
         nearest_day=(classes and classes.nearest_day) or nearest_day(context.calendar, context.day),

@@ -44,6 +44,7 @@ from ops.web.server import render_template, run_download_in_worker, translations
 from ops.web.sessions import current_user
 from ops.web.views.downloads import EXPORTS, table_download_response
 from ops.web.views.links import BUILDING, PROGRAM, ROOM, SEARCH_PATH
+from ops.web.views.room_edit_link import offered_edit_url
 from ops.web.views.room_map import RoomCell, RoomMap, RoomMapBuilder, room_map_for_request
 from ops.web.views.schedule_context import requested_day, requested_term
 from ops.web.views.week_grid import (
@@ -183,6 +184,7 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
             buildings=buildings,
             is_program=kind == PROGRAM,
             corrections=corrections,
+            edit_url=offered_edit_url(request, history, room_map.term, cells[0].room.id) if kind == ROOM else "",
             **common_values,
         )
 

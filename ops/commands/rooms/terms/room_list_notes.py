@@ -1,0 +1,63 @@
+"""Internal: print what `term open` does, or leaves undone, in other terms."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+
+from nodes.config.cluster import ClusterConfig
+from ops.commands.terminal.wrapping import echo
+from ops.config.command_lines import pasteable_command, pasteable_option
+from ops.config.time_zone import today
+from ops.services.errors import InvalidInput
+from ops.services.terms.later_terms import plan_later_terms
+from ops.services.terms.opening import TermRoomList, ends_import_undo, preview_room_list
+from ops.services.terms.removed_rooms import find_removed_rooms, propose_closures
+from ops.text.formatting import printable_text
+from ops.text.translations import get_translations
+from projections.rooms.history.store import RequestHistory
+
+
+def print_later_changes(history: RequestHistory, steps: Sequence[TermRoomList]) -> None:
+    translate = get_translations("en")
+    for step in steps:
+        lines = preview_room_list(history, step, translate).lines_by_kind
+        if "changed" in lines:
+            _print_list(f"Also change in term {step.term}", lines["changed"])
+        if "unsuited" in lines:
+            _print_list(translate("terms.unsuited", count=len(lines["unsuited"])), lines["unsuited"])
+
+
+def _print_list(heading: str, lines: Sequence[str]) -> None:
+    echo("\n  ".join(map(printable_text, (f"{heading}:", *lines))), err=True)
+
+
+def note_unchanged_terms(history: RequestHistory, config: ClusterConfig, rooms: TermRoomList) -> None:
+    with suppress(InvalidInput):  # the option would be refused
+        if names := ", ".join(step.term for step in plan_later_terms(history, config, rooms, today())):
+            note = f"note: the changed rooms stay as they are in {names}; --later-terms changes them there too"
+            echo(printable_text(note), err=True)
+
+
+def note_ended_undos(history: RequestHistory, lists: Sequence[TermRoomList]) -> None:
+    for rooms in lists:
+        if ends_import_undo(history, rooms):
+            note = (
+                f"note: undoing an import in term {rooms.term} will no longer reinstate the bookings that it released"
+            )
+            echo(printable_text(note), err=True)
+
+
+def note_removed_rooms(history: RequestHistory, config: ClusterConfig, rooms: TermRoomList, *options: str) -> None:
+    """Print the commands that close the removed rooms between terms. `options` select the cluster and the key."""
+    for closure in propose_closures(history, config, rooms.term, find_removed_rooms(history, rooms), today()):
+        command = pasteable_command(
+            "room close",
+            closure.rooms,
+            pasteable_option("--term", closure.term),
+            f"--from {closure.first} --until {closure.last} --move --across-terms",
+            pasteable_option("--reason", "no longer in use"),
+            *options,
+        )
+        note = f"note: removed rooms can still be booked between terms; to close them, run `{command}`"
+        echo(printable_text(note), err=True)

@@ -1,0 +1,50 @@
+"""Internal: the room lists that await confirmation in a preview: uploaded files, and edits of one room."""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple, TypeAlias
+
+from ops.lists.rooms import RoomImport
+from ops.services.terms.room_changes import RoomChange, apply_room_changes
+from ops.web.actions.uploads import FileReview, Uploads
+from projections.rooms.domain.catalog import Catalog
+from projections.rooms.history.store import RequestHistory
+
+PATH: Final = "/periodos/lista"
+
+
+class CatalogUpload(NamedTuple):
+    """An uploaded room list for a term.
+
+    `is_new_term` and `is_first_list` (no term has real rooms) describe the time of the upload, so that they still hold
+    when the confirmation is repeated. `earlier_form` has the fields of the previous preview, if the file was read again
+    (see columns.js).
+    """
+
+    term: str
+    name: str
+    room_import: RoomImport
+    review: FileReview
+    is_new_term: bool
+    is_first_list: bool
+    earlier_form: dict[str, list[str]]
+
+    def catalog(self, _history: RequestHistory) -> Catalog | None:
+        return self.room_import.catalog
+
+
+class RoomEdit(NamedTuple):
+    """A change of one room in a term. `form_url` shows the typed values again, and `week_url` the room's week."""
+
+    term: str
+    change: RoomChange
+    form_url: str
+    week_url: str
+
+    def catalog(self, history: RequestHistory) -> Catalog:
+        """Apply the change to the newest list, so that it does not revert what someone else has saved meanwhile."""
+        return apply_room_changes(history.terms[self.term].catalog, [self.change])
+
+
+PendingList: TypeAlias = CatalogUpload | RoomEdit
+PendingLists: TypeAlias = Uploads[PendingList]

@@ -1,0 +1,172 @@
+"""Internal: render the preview of a room list, with its effects on the term and on other terms."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from typing import Final, NamedTuple
+
+from starlette.datastructures import FormData
+from starlette.requests import Request
+from starlette.responses import Response
+
+from nodes.config.cluster import ClusterConfig
+from ops.config.time_zone import today
+from ops.services.errors import InvalidInput
+from ops.services.terms.later_terms import find_compared_term, plan_later_terms
+from ops.services.terms.lifecycle import should_become_current
+from ops.services.terms.opening import (
+    TermRoomList,
+    ends_import_undo,
+    find_source_term,
+    preview_room_list,
+)
+from ops.services.terms.removed_rooms import find_removed_rooms
+from ops.services.terms.renames import RoomListChange
+from ops.text.diagnostics import diagnostics_in_words
+from ops.text.room_ranges import TO
+from ops.text.term_labels import term_label
+from ops.text.translations import Translations
+from ops.web.actions.commands import operator_principal
+from ops.web.rooms.pages.administration.overlapping_terms import (
+    preview_other_terms,
+)
+from ops.web.rooms.pages.administration.pending_lists import CatalogUpload, PendingList, RoomEdit
+from ops.web.rooms.pages.administration.removed_rooms import closure_offers
+from ops.web.rooms.pages.uploads.import_columns import ROOM_FILES
+from ops.web.rooms.pages.uploads.import_values import build_column_form
+from ops.web.server import render_template, translations_for
+from ops.web.sessions import current_user
+from projections.rooms.domain.catalog import Room
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.years import is_year
+
+SEPARATOR: Final = "\t"
+"""Separates a room's old and new id in a form field. Ids cannot contain it."""
+
+LATER_TERMS_FIELD: Final = "posteriores"
+USE_TERM_FIELD: Final = "usar"
+
+
+class LaterTermEffects(NamedTuple):
+    """The changed rooms of another term, and the classes that they no longer suit."""
+
+    label: str
+    changed: Sequence[str]
+    unsuited: Sequence[str]
+    ends_undo: bool
+
+
+class LaterTermsPreview(NamedTuple):
+    """`compared_term` is set if the list is compared with that of another term."""
+
+    effects: Sequence[LaterTermEffects] = ()
+    compared_term: str = ""
+    problem: str = ""
+
+
+def offers_current_term(history: RequestHistory, config: ClusterConfig, pending: PendingList) -> bool:
+    is_first_list = isinstance(pending, CatalogUpload) and pending.is_first_list
+    return is_first_list and should_become_current(history, config, pending.term)
+
+
+def render_preview(
+    request: Request,
+    history: RequestHistory,
+    config: ClusterConfig,
+    pending: PendingList,
+    error: str = "",
+    form: FormData | None = None,
+) -> Response:
+    """Render the preview. After a failed confirmation, `form` has the user's choices."""
+    translate = translations_for(request)
+    context: dict[str, object] = {"upload": None, "edit": None, "earlier_form": {}}
+    if isinstance(pending, RoomEdit):
+        context["edit"] = pending
+    else:
+        context |= _describe_upload(pending, translate)
+    if form is not None:
+        context["earlier_form"] = {name: form.getlist(name) for name in form}
+    if (catalog := pending.catalog(history)) is not None:
+        context |= _describe_effects(history, config, TermRoomList(pending.term, catalog), translate)
+    return render_template(
+        request,
+        "rooms/room_list.html",
+        400 if error else 200,
+        error=error,
+        key=request.path_params["key"],
+        term=pending.term,
+        is_year=is_year(history, pending.term),
+        has_list=catalog is not None,
+        offers_current_term=offers_current_term(history, config, pending),
+        seq=history.seq,
+        is_operator=operator_principal(current_user(request)) is not None,
+        **context,
+    )
+
+
+def _describe_upload(upload: CatalogUpload, translate: Translations) -> dict[str, object]:
+    room_import = upload.room_import
+    return {
+        "upload": upload,
+        "earlier_form": upload.earlier_form,
+        "column_form": build_column_form(room_import.column_table.by_priority, ROOM_FILES, translate),
+        "buildings": _building_rows(room_import.rooms),
+        "notes": diagnostics_in_words(room_import.notes, translate),
+        "problems": diagnostics_in_words(room_import.problems, translate),
+    }
+
+
+def _describe_effects(
+    history: RequestHistory, config: ClusterConfig, rooms: TermRoomList, translate: Translations
+) -> dict[str, object]:
+    effects, losing, changes = preview_room_list(history, rooms, translate)
+    # The list is refused unless the user confirms these renames.
+    rooms = rooms._replace(renamed=tuple(effects.questions.items()) if effects else ())
+    source = "" if rooms.term in history.terms else find_source_term(history)
+    rules = history.rules(source or rooms.term)
+    if rules and effects:
+        new_ids = {**effects.renamed, **effects.questions}
+        rules = rules.with_room_list(history.terms[rooms.term].catalog, rooms.catalog, new_ids)
+    return {
+        "effects": effects,
+        "losing": losing,
+        "changes": changes,
+        "ends_undo": ends_import_undo(history, rooms),
+        "other_terms": preview_other_terms(RoomListChange(history, config, rooms), translate),
+        "later_terms": _preview_later_terms(history, config, rooms, translate),
+        "offers": closure_offers(history, config, rooms.term, find_removed_rooms(history, rooms), translate),
+        "rules_source": source if rules else "",
+        "unmatched_names": rules.unmatched_names(rooms.catalog) if rules else (),
+    }
+
+
+def _preview_later_terms(
+    history: RequestHistory, config: ClusterConfig, rooms: TermRoomList, translate: Translations
+) -> LaterTermsPreview:
+    try:
+        steps = plan_later_terms(history, config, rooms, today())
+    except InvalidInput as error:
+        return LaterTermsPreview(problem=error.text(translate))
+    has_several_years = sum(is_year(history, step.term) for step in steps) > 1
+    effects = []
+    for step in steps:
+        lines = preview_room_list(history, step, translate).lines_by_kind
+        label = term_label(step.term, translate, with_dates=has_several_years)
+        ends_undo = ends_import_undo(history, step)
+        effects.append(LaterTermEffects(label, lines.get("changed", ()), lines.get("unsuited", ()), ends_undo))
+    compared_term = find_compared_term(history, rooms.term)
+    return LaterTermsPreview(effects, "" if compared_term == rooms.term else compared_term)
+
+
+def _building_rows(rooms: Iterable[Room]) -> Sequence[tuple[str, int, int, int, str]]:
+    """Return one row per building: its name, its classrooms, labs and joined rooms, and its capacity range."""
+    counts: dict[str, Counter[str]] = {}
+    seats: dict[str, set[int]] = {}
+    for room in rooms:
+        counts.setdefault(room.building, Counter())["joined" if room.parts else room.kind] += 1
+        seats.setdefault(room.building, set()).add(room.seats)
+    return [
+        (name, count["classroom"], count["lab"], count["joined"], TO.join(map(str, sorted({min(sizes), max(sizes)}))))
+        for (name, count), sizes in zip(counts.items(), seats.values(), strict=True)
+    ]
