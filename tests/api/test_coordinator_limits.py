@@ -82,6 +82,7 @@ FOR_OPERATORS = {
     ),
     "import rooms": Attempt("POST", "/periodos/lista", "periodo={term}", "Room,Seats\nA-1,30\nA-2,40\nA-3,60\nB-1,10"),
     "send an operator's rooms": Attempt("POST", "/periodos/lista/{rooms_key}"),
+    "edit a room": Attempt("POST", "/aulas/editar?periodo={term}&aula=A-1", "puestos=35"),
     "set dates": Attempt("POST", "/periodos/fechas?periodo={term}", "desde=2026-08-31&hasta=2026-12-11"),
     "set rules": Attempt(
         "POST", "/periodos/reglas?periodo={term}", "status=everyone&notice_hours=1&answer_days=2&pending_max=3"

@@ -16,6 +16,7 @@ from itertools import combinations
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.catalog import Catalog, Room
+from projections.rooms.domain.limits import CATALOGS_MAX
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.records import TermRoomHistory
@@ -174,7 +175,7 @@ def _logged_renames(term: TermRoomHistory) -> Iterator[tuple[int, Rename]]:
             yield seq, rename
 
 
-@lru_cache(maxsize=1_024)
+@lru_cache(maxsize=CATALOGS_MAX)  # Today reads every change of a list, so a smaller cache would never be hit
 def _renames_between(old: Catalog, new: Catalog, former_positions: tuple[tuple[str, int], ...]) -> tuple[Rename, ...]:
     if old.is_sample:
         return ()

@@ -166,11 +166,21 @@ def _merge_rooms_of_terms(history: RequestHistory, year: Year, overlapping: Sequ
 
 def plan_year_additions(history: RequestHistory, actor: Actor, name: str) -> list[CommandPlan[OpenRequest]]:
     """Return the commands that add a term's rooms to each year that overlaps it and lacks some of them."""
-    names = RoomNames.of(history)
-    term = names.terms.get(name)
-    if term is None or term.is_year or term.catalog.is_sample:
+    if name not in history.terms:
         return []
-    plans = []
+    additions = find_year_additions(history, TermRoomList(name, history.terms[name].catalog))
+    return [plan_opening(actor, rooms, may_release=False) for rooms in additions]
+
+
+def find_year_additions(history: RequestHistory, rooms: TermRoomList) -> list[TermRoomList]:
+    """Return the new lists of the years that overlap an open term, once that term has these rooms."""
+    names = RoomNames.of(history)
+    term = names.terms.get(rooms.term)
+    if term is None or term.is_year or rooms.catalog.is_sample:
+        return []
+    term = term._replace(catalog=rooms.catalog)
+    names = names.with_terms(term)
+    additions = []
     for year in names.overlapping(term):
         if not year.is_year:
             continue
@@ -184,8 +194,8 @@ def plan_year_additions(history: RequestHistory, actor: Actor, name: str) -> lis
         except CatalogInvalid:  # the year has no space for more rooms, which must not block the term
             continue
         if rooms_by_name(catalog).keys() != rooms_by_name(year.catalog).keys():
-            plans.append(plan_opening(actor, TermRoomList(year.name, catalog), may_release=False))
-    return plans
+            additions.append(TermRoomList(year.name, catalog))
+    return additions
 
 
 def merge_room_lists(catalogs: Iterable[Catalog], names: RoomNames) -> Catalog:

@@ -13,6 +13,7 @@ from ops.services.errors import InvalidInput
 from ops.services.terms.later_terms import plan_later_terms
 from ops.services.terms.opening import TermRoomList, ends_import_undo, preview_room_list
 from ops.services.terms.removed_rooms import find_removed_rooms, propose_closures
+from ops.services.terms.years import find_year_additions
 from ops.text.formatting import printable_text
 from ops.text.translations import get_translations
 from projections.rooms.history.store import RequestHistory
@@ -39,13 +40,11 @@ def note_unchanged_terms(history: RequestHistory, config: ClusterConfig, rooms: 
             echo(printable_text(note), err=True)
 
 
-def note_ended_undos(history: RequestHistory, lists: Sequence[TermRoomList]) -> None:
-    for rooms in lists:
-        if ends_import_undo(history, rooms):
-            note = (
-                f"note: undoing an import in term {rooms.term} will no longer reinstate the bookings that it released"
-            )
-            echo(printable_text(note), err=True)
+def note_ended_undos(history: RequestHistory, rooms: TermRoomList, steps: Sequence[TermRoomList]) -> None:
+    lists = [rooms, *steps, *find_year_additions(history, rooms)]
+    for term in dict.fromkeys(each.term for each in lists if ends_import_undo(history, each)):
+        note = f"note: undoing an import in term {term} will no longer reinstate the bookings that it released"
+        echo(printable_text(note), err=True)
 
 
 def note_removed_rooms(history: RequestHistory, config: ClusterConfig, rooms: TermRoomList, *options: str) -> None:

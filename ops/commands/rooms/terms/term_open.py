@@ -180,7 +180,7 @@ def open_term(
             print_later_changes(history, steps)
         else:
             note_unchanged_terms(history, config, rooms)
-        note_ended_undos(history, [rooms, *steps])
+        note_ended_undos(history, rooms, steps)
         note_removed_rooms(history, config, rooms, *common_options)
         is_first_term = should_become_current(history, config, name)
     plan = plan_opening(Actor.with_key(principal), rooms, may_release=not keep_allocations)

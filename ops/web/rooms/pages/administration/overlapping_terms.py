@@ -13,7 +13,7 @@ from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.schema import OpenRequest, Res
 from ops.services.plans import CommandPlan
 from ops.services.terms.name_conflicts import TwoRoomNames, conflict_in_words
-from ops.services.terms.opening import TermRoomList, plan_opening
+from ops.services.terms.opening import TermRoomList, ends_import_undo, plan_opening
 from ops.services.terms.renames import RoomListChange, find_refused_step
 from ops.services.terms.years import plan_year_additions
 from ops.text.meeting_times import join_with_and
@@ -36,15 +36,18 @@ class OtherTermsPreview(NamedTuple):
     steps: Sequence[str] = ()
     possible_renames: Mapping[str, str] = {}
     problem: str = ""
+    ends_undo: bool = False
 
 
-def preview_other_terms(change: RoomListChange, translate: Translations) -> OtherTermsPreview:
+def preview_other_terms(history: RequestHistory, change: RoomListChange, translate: Translations) -> OtherTermsPreview:
     conflicts = [conflict_in_words(conflict, translate) for conflict in change.added_conflicts()]
     try:
         _, steps = change.plan(all_terms=True)
     except TwoRoomNames as error:
         return OtherTermsPreview(problem=error.text(translate)) if conflicts else OtherTermsPreview()
-    return OtherTermsPreview(conflicts, [step.describe(translate) for step in steps], change.possible_renames())
+    ends_undo = any(ends_import_undo(history, step.rooms) for step in steps)
+    descriptions = [step.describe(translate) for step in steps]
+    return OtherTermsPreview(conflicts, descriptions, change.possible_renames(), ends_undo=ends_undo)
 
 
 async def change_other_terms(

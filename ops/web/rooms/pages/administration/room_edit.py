@@ -13,13 +13,13 @@ from nodes.config.cluster import ClusterConfig
 from ops.services.errors import InvalidInput
 from ops.services.terms.room_changes import RoomChange, apply_room_changes
 from ops.services.terms.room_edits import find_editable_room, parse_room_edit, possible_owners
+from ops.web.actions.room_edit_link import ROOM_EDIT_PATH, room_edit_url
 from ops.web.forms import read_form
 from ops.web.rooms.pages.administration.pending_lists import PATH as PREVIEW_PATH
 from ops.web.rooms.pages.administration.pending_lists import PendingLists, RoomEdit
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.views.links import url_with_query
-from ops.web.views.room_edit_link import ROOM_EDIT_PATH, room_edit_url
 from projections.rooms.domain.catalog import SEATS_MAX, CatalogInvalid, Room
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.years import is_year

@@ -23,6 +23,7 @@ from ops.services.terms.opening import (
 )
 from ops.services.terms.removed_rooms import find_removed_rooms
 from ops.services.terms.renames import RoomListChange
+from ops.services.terms.years import find_year_additions
 from ops.text.diagnostics import diagnostics_in_words
 from ops.text.room_ranges import TO
 from ops.text.term_labels import term_label
@@ -133,7 +134,8 @@ def _describe_effects(
         "losing": losing,
         "changes": changes,
         "ends_undo": ends_import_undo(history, rooms),
-        "other_terms": preview_other_terms(RoomListChange(history, config, rooms), translate),
+        "ends_undo_in_year": any(ends_import_undo(history, each) for each in find_year_additions(history, rooms)),
+        "other_terms": preview_other_terms(history, RoomListChange(history, config, rooms), translate),
         "later_terms": _preview_later_terms(history, config, rooms, translate),
         "offers": closure_offers(history, config, rooms.term, find_removed_rooms(history, rooms), translate),
         "rules_source": source if rules else "",

@@ -15,11 +15,11 @@ from starlette.responses import Response
 
 from ops.services.timetable import closure_notes
 from ops.text.dates import date_in_words, date_range_in_words
+from ops.web.actions.room_edit_link import offered_edit_url
 from ops.web.rooms.pages.schedules.search import render_search_page
 from ops.web.server import render_template, translations_for
 from ops.web.views.class_week import ClassWeek, SubjectWeek
 from ops.web.views.links import INSTRUCTOR, PROGRAM, ROOM, SECTION, absolute_url, url_with_query
-from ops.web.views.room_edit_link import offered_edit_url
 from ops.web.views.room_map import RoomMapBuilder
 from ops.web.views.schedule_blocks import (
     SYMBOLS,

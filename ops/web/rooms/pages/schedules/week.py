@@ -35,6 +35,7 @@ from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
 from ops.text.translations import format_local_date as day_of
 from ops.web.actions.commands import allowed_corrections, operator_principal
+from ops.web.actions.room_edit_link import offered_edit_url
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.schedules.dated_week import render_week_page
 from ops.web.rooms.pages.schedules.day import render_day_page, signed_in_audience
@@ -44,7 +45,6 @@ from ops.web.server import render_template, run_download_in_worker, translations
 from ops.web.sessions import current_user
 from ops.web.views.downloads import EXPORTS, table_download_response
 from ops.web.views.links import BUILDING, PROGRAM, ROOM, SEARCH_PATH
-from ops.web.views.room_edit_link import offered_edit_url
 from ops.web.views.room_map import RoomCell, RoomMap, RoomMapBuilder, room_map_for_request
 from ops.web.views.schedule_context import requested_day, requested_term
 from ops.web.views.week_grid import (
