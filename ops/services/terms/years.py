@@ -19,6 +19,7 @@ from ops.services.terms.date_changes import DateChange, plan_dates
 from ops.services.terms.date_preview import has_bookings
 from ops.services.terms.name_conflicts import TwoRoomNames
 from ops.services.terms.opening import TermRoomList, plan_opening
+from ops.services.terms.room_changes import apply_room_changes, find_changes_since
 from ops.services.terms.room_names import NameConflict, RoomNames, rooms_by_name
 from ops.services.terms.term_dates import find_term_calendar
 from ops.services.terms.term_rules import copied_rules, plan_rules, rules_for_year
@@ -162,6 +163,12 @@ def _rules_to_copy(history: RequestHistory, year: Year, catalog: Catalog) -> Ter
 
 def _rooms_for_year(history: RequestHistory, year: Year, overlapping: Sequence[str]) -> Catalog:
     """Return the rooms of a new year. Raises TwoRoomNames if two of its terms name a room differently."""
+    catalog = _merge_rooms_of_terms(history, year, overlapping)
+    # The source is usually the running term, which does not get the changes that are made for later terms.
+    return apply_room_changes(catalog, find_changes_since(history, year.source))
+
+
+def _merge_rooms_of_terms(history: RequestHistory, year: Year, overlapping: Sequence[str]) -> Catalog:
     names = RoomNames.of(history)
     # The year can have only one of the names, even if the two terms do not overlap each other.
     for term, other in combinations(map(names.terms.__getitem__, overlapping), 2):
@@ -178,11 +185,21 @@ def _rooms_for_year(history: RequestHistory, year: Year, overlapping: Sequence[s
 
 def plan_year_additions(history: RequestHistory, actor: Actor, name: str) -> list[CommandPlan[OpenRequest]]:
     """Return the commands that add a term's rooms to each year that overlaps it and lacks some of them."""
-    names = RoomNames.of(history)
-    term = names.terms.get(name)
-    if term is None or term.is_year or term.catalog.is_sample:
+    if name not in history.terms:
         return []
-    plans = []
+    additions = find_year_additions(history, TermRoomList(name, history.terms[name].catalog))
+    return [plan_opening(actor, rooms, may_release=False) for rooms in additions]
+
+
+def find_year_additions(history: RequestHistory, rooms: TermRoomList) -> list[TermRoomList]:
+    """Return the new lists of the years that overlap an open term, once that term has these rooms."""
+    names = RoomNames.of(history)
+    term = names.terms.get(rooms.term)
+    if term is None or term.is_year or rooms.catalog.is_sample:
+        return []
+    term = term._replace(catalog=rooms.catalog)
+    names = names.with_terms(term)
+    additions = []
     for year in names.overlapping(term):
         if not year.is_year:
             continue
@@ -196,8 +213,8 @@ def plan_year_additions(history: RequestHistory, actor: Actor, name: str) -> lis
         except CatalogInvalid:  # the year has no space for more rooms, which must not block the term
             continue
         if rooms_by_name(catalog).keys() != rooms_by_name(year.catalog).keys():
-            plans.append(plan_opening(actor, TermRoomList(year.name, catalog), may_release=False))
-    return plans
+            additions.append(TermRoomList(year.name, catalog))
+    return additions
 
 
 def merge_room_lists(catalogs: Iterable[Catalog], names: RoomNames) -> Catalog:
