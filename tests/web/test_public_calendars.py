@@ -5,8 +5,11 @@ from __future__ import annotations
 import pytest
 from icalendar import Calendar
 
+from ops.services.calendars.calendar_files import render_feed_calendar
+from ops.services.calendars.calendar_sections import PROGRAM, ROOM, select_feed_sections
 from projections.rooms.commands import CloseTerm, OpenTerm, PlacementChange, Release
 from projections.rooms.domain.meeting_times import parse_meeting_times
+from projections.rooms.history.store import RequestHistory
 from tests.unit.rooms.spring_campus import FROM_TODAY, OPERATOR, ROOMS, TERM, TODAY, on
 from tests.web.student_campus import StudentCampus, parse
 
@@ -74,6 +77,16 @@ def test_sequence_rises_when_a_meeting_loses_its_room_or_the_room_is_renamed(cam
         ("B2", 2),
         ("A1", 0),
     ]
+
+
+def test_secret_feeds_agree_that_a_meeting_has_no_room(campus):
+    def locations(kind, name):
+        feed = render_feed_calendar(select_feed_sections(RequestHistory.of(campus.batches), kind, name), name)
+        return [event.get("LOCATION") for event in Calendar.from_ical(feed).walk("VEVENT")]
+
+    campus.correct(changes=(PlacementChange(1, ALGEBRA, "A1", ""),), allow_unplaced=True, **on("2027-03-15"))
+    assert locations(PROGRAM, "Algebra") == ["A1", "A1", "A1", "Sin aula / No room", "A1", "A1"]
+    assert locations(ROOM, "A1") == ["A1"] * 5
 
 
 def test_sequence_continues_when_a_cancelled_class_is_booked_again(campus):

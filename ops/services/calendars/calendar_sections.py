@@ -14,7 +14,7 @@ from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, RequestHistory, TermRoomHistory
-from projections.rooms.queries.personal_bookings import PersonalBooking, personal_bookings, scheduled_among
+from projections.rooms.queries.personal_bookings import personal_bookings, scheduled_among
 from projections.rooms.queries.timetable import program_names
 
 ROOM: Final = "room"
@@ -22,7 +22,7 @@ BUILDING: Final = "building"
 PROGRAM: Final = "program"
 SECTION: Final = "section"
 
-_NO_ROOM: Final = "Sin aula / No room"
+NO_ROOM: Final = "Sin aula / No room"
 """The location of a meeting that has no room. A calendar application does not state its user's language."""
 
 
@@ -208,8 +208,8 @@ def build_section_version(
         room = (catalog or booking.term.catalog).rooms[placement.room]
         placements += [(part, placement.times) for part in room.parts or (room.id,)]
     meetings = Times.of(booking.hours) - booking.to_state().released
-    if isinstance(booking, PersonalBooking) and (unplaced := meetings - union(times for _, times in placements)):
-        placements.append((_NO_ROOM, unplaced))
+    if unplaced := meetings - union(times for _, times in placements):
+        placements.append((NO_ROOM, unplaced))
     return SectionVersion(
         hours=booking.hours,
         meetings=meetings,

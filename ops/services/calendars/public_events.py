@@ -12,6 +12,7 @@ from typing import Final
 
 from ops.services.calendars.calendar_events import CalendarEvent, dated_events_of_version, filter_events_by_room
 from ops.services.calendars.calendar_sections import (
+    NO_ROOM,
     PROGRAM,
     ROOM,
     ChangeStamp,
@@ -116,7 +117,7 @@ def _events_of_booking(history: RequestHistory, booking: Booking) -> list[Calend
 def _public_id(booking: Booking) -> str:
     """Identify a booking by its first name, hours and rooms. Subscribers' calendars already have these UIDs."""
     first = build_section_version(booking.at(booking.answered_seq), _NO_STAMP)
-    rooms = [room for room, _ in first.placements]
+    rooms = [room for room, _ in first.placements if room != NO_ROOM]
     return f"{short_digest(f'{booking.term.name} {first.summary}')}-{short_digest(f'{list(first.hours)} {rooms}')}"
 
 
