@@ -9,6 +9,7 @@ from typing import NamedTuple
 from ops.lists.answers.meanings import ValueMeaning
 from ops.lists.answers.summary import ColumnTable
 from ops.lists.courses.doubtful_rows import DoubtfulRows
+from ops.lists.courses.rows_outside_term import RowsOutsideTerm
 from ops.lists.courses.sections import SkippedRow
 from ops.lists.files.diagnostics import UNREAD_TIMES, UNUSABLE_ANSWERS, Diagnostic
 from ops.lists.files.tables import SourceRow
@@ -45,6 +46,7 @@ class RequestImport:
     rows that a meaning skips. `answer_notes` say how kept answers are used, and `answers_to_save` changes them.
     `file_sha256` is the hash of the file's bytes, or empty for rows that came from no file.
     `exported` and `roomless_sections` are as in `ListContext`. With `doubtful_weeks`, nothing may be released.
+    `rows_outside_term` describes those of `skipped_rows` that have a single date outside the term.
     """
 
     columns: Sequence[Column]
@@ -76,6 +78,7 @@ class RequestImport:
     roomless_sections: frozenset[RoomlessSection] = frozenset()
     doubtful_weeks: DoubtfulRows | None = None
     read_with_all_rooms: Callable[[], RequestImport] | None = field(default=None, compare=False, repr=False)
+    rows_outside_term: RowsOutsideTerm | None = None
 
     @property
     def row_errors(self) -> Sequence[Diagnostic]:

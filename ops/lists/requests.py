@@ -27,6 +27,7 @@ from ops.lists.courses.doubtful_rows import find_doubtful_rows
 from ops.lists.courses.former_readings import former_tables, with_former_readings
 from ops.lists.courses.named_rooms import RoomFinder
 from ops.lists.courses.roomless_rows import DESCRIPTIVE_WORDS, rows_that_need_rooms
+from ops.lists.courses.rows_outside_term import find_rows_outside_term
 from ops.lists.courses.section_reader import SectionReader
 from ops.lists.courses.sections import ImportedSection, SkippedRow
 from ops.lists.export_tables import is_export, without_dates_of_other_terms
@@ -155,6 +156,7 @@ def _read_source(
         skipped_faculty_ids=frozenset(row_parser.faculty_id(row) for row in whole_table.rows if row.meaning.skipped_by),
         doubtful_weeks=find_doubtful_rows(table, sections, weeks_parser.column) if has_hours else None,
         roomless_sections=_find_roomless_sections(table, sections, left_out, row_parser),
+        rows_outside_term=find_rows_outside_term(table, sections, left_out, options),
     )
     errors = [*result.problems, *result.row_errors]
     columns = summarize_columns(table, _RELEVANT_WORDS, result.notes, errors, builder.unknown_room_cells)

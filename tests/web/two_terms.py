@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import asyncio
 from contextlib import contextmanager
 from urllib.parse import urlencode
 
 import aulario
+from ops.web.actions.commands import CommandSender
 from tests.web.in_process import in_process_cluster
 from tests.web.site import Site
 
@@ -43,6 +45,19 @@ def import_courses(site, term, *rows):
     courses = site.cluster.directory.parent / "courses.csv"
     courses.write_text("\n".join(("Course,Section,Students,Hours,Room", *rows)))
     site.run("import", courses, "--term", term, "--faculty", 1, "--keep-rooms", "--whole-term", "--yes")
+
+
+def close_the_year_while_it_is_opened(site, monkeypatch):
+    """Let a colleague close the year before a page sends the next command of its opening."""
+    send = CommandSender.send_admin_command
+
+    async def send_before_the_colleague(self, *arguments):
+        monkeypatch.setattr(CommandSender, "send_admin_command", send)
+        answer = await send(self, *arguments)
+        await asyncio.to_thread(site.run, "term", "close", YEAR, "--yes")
+        return answer
+
+    monkeypatch.setattr(CommandSender, "send_admin_command", send_before_the_colleague)
 
 
 def closure_form(action, rooms, term="Fall", **fields):

@@ -84,6 +84,7 @@ from ops.text.formatting import format_count, printable_text
 from ops.text.import_plans import section_name, unrelated_list_warning
 from ops.text.list_kinds import other_list_notes
 from ops.text.output_formats import JSON
+from ops.text.outside_dates import outside_dates_in_words
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import get_translations
 from projections.rooms.commands import RULE_VIOLATION
@@ -197,6 +198,8 @@ def _preview_and_send(
             print_json_unclear_rows(ImportReport(parsed_file, preview, _SAY))
     for note in other_list_notes(preview, _SAY) if preview else ():
         echo(f"note: {printable_text(note)}", err=True)
+    if (outside_rows := parsed_file.rows_outside_term) and not outside_rows.is_whole_list:
+        echo(f"note: {outside_dates_in_words(outside_rows, _SAY)}", err=True)
     print_answer_notes(parsed_file)
     new_faculties.print_offer()
     # This comes last, because a long preview would scroll it away before the user confirms.

@@ -12,7 +12,7 @@ from nodes.config.cluster import ClusterConfig
 from ops.services.imports.bulk_submit import current_rooms
 from ops.services.imports.import_results import ImportReport, RowKind, RowResult
 from ops.services.imports.permissions import may_change_bookings, may_change_faculty
-from ops.text.dates import requested_times_in_words
+from ops.text.dates import date_in_words, requested_times_in_words
 from ops.text.diagnostics import SHOWN_LINES, diagnostic_in_words, diagnostics_in_words
 from ops.text.import_plans import (
     could_moves_help,
@@ -32,6 +32,7 @@ from ops.text.refusals import translate_refusal
 from ops.text.requests import request_in_words, room_counts_in_words
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.row_changes import cross_listing_in_words
+from ops.text.term_labels import term_label
 from ops.text.translations import Translations
 from ops.web.actions.imports import ImportJob, actor_of
 from ops.web.authentication import SignedInUser
@@ -44,6 +45,7 @@ from projections.rooms.commands import CANCELED, DetailedReason
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.preview_results import ListPreview
 from projections.rooms.queries.requests import RequestQuery
+from projections.rooms.queries.years import is_year
 
 SHOWN_MAX: Final = 25
 """The number of rows of one group that are shown unfolded."""
@@ -311,10 +313,10 @@ class ImportView:
     def _plan_template_context(self, preview: ListPreview) -> Mapping[str, object]:
         translate = self._translate
         return {
-            "warning": unrelated_list_warning(preview, self._import_job.term, translate),
+            "warning": unrelated_list_warning(preview, term_label(self._import_job.term, translate), translate),
             "outcome": outcome_in_words(preview, translate),
             "obstacles": " ".join(plan_obstacles_in_words(preview, translate)),
-            "first_day": first_day_in_words(preview, translate) if self._import_job.parsed_file.has_hours else "",
+            "first_day": self._describe_first_day(preview) if self._import_job.parsed_file.has_hours else "",
             "gain": sections_gained_by_ignoring_order(preview),
             "could_move": could_moves_help(preview),
             "could_spread": could_spreading_help(preview),
@@ -329,6 +331,13 @@ class ImportView:
                 for change, program, requirements in preview.moves
             ],
         }
+
+    def _describe_first_day(self, preview: ListPreview) -> str:
+        if preview.first_day is None or not is_year(self._follower.history, self._import_job.term):
+            return first_day_in_words(preview, self._translate)
+        # "The term is running" would be false between terms.
+        day = date_in_words(preview.first_day, self._translate)
+        return self._translate("imports.between_terms.from_today", day=day)
 
     def _why_halted(self) -> Sequence[str]:
         submission, translate = self._import_job.submission, self._translate

@@ -29,6 +29,7 @@ from ops.services.errors import Forbidden
 from ops.services.imports.bulk_submit import BulkSubmission
 from ops.services.imports.errors import ImportRefused
 from ops.services.imports.list_reader import ListReader, ReadOptions
+from ops.services.imports.other_term import is_year_closed_to
 from ops.services.imports.permissions import may_change_bookings, requestable_faculties, require_permission
 from ops.services.imports.term_for_import import sections_corrected_since_preview
 from ops.web.actions.commands import CommandSender, operator_principal, sender_for_user
@@ -45,6 +46,7 @@ from ops.web.rooms.pages.administration.first_steps import has_courses, publishi
 from ops.web.rooms.pages.uploads.import_columns import REQUEST_FILES, ColumnChooser
 from ops.web.rooms.pages.uploads.import_preview import ImportView
 from ops.web.rooms.pages.uploads.import_values import ANSWER_FIELDS, read_answers
+from ops.web.rooms.pages.uploads.outside_dates import describe_outside_dates, open_year
 from ops.web.rooms.pages.uploads.preview_answers import (
     BUTTON_FIELD,
     answered_row_fragment,
@@ -60,6 +62,8 @@ from ops.web.views.faculty_order import ordered_faculties
 from ops.web.views.links import day_url
 from ops.web.views.localization import import_error_in_words
 from ops.web.views.room_map import RoomMapBuilder
+from projections.rooms.domain.dated_times import DatedTimes
+from projections.rooms.domain.periods import Times, union
 from projections.rooms.planning.preview import ImportOptions
 from projections.rooms.queries.overview import nearest_day
 from projections.rooms.queries.term_order import upcoming_terms
@@ -95,6 +99,7 @@ def build_routes(
         PageRoute(PATH, pages.handle_upload, Access.PROGRAMS, methods=["POST"]),
         pages.chooser.build_route(),
         PageRoute(PATH + "/{key}/facultades", pages.add_faculties, Access.OPERATORS, methods=["POST"]),
+        PageRoute(PATH + "/{key}/periodo", pages.read_for_other_term, Access.PROGRAMS, methods=["POST"]),
         PageRoute(PATH + "/{key}", pages.show_preview, Access.STAFF),
         PageRoute(PATH + "/{key}", pages.send, Access.STAFF, methods=["POST"]),
     ]
@@ -256,6 +261,26 @@ class _ImportPages:
         same_file_form = {**job.review.same_file_form, "pendientes": str(fields.get("pendientes", ""))}
         return await self.handle_upload(request, FormData(same_file_form))
 
+    async def read_for_other_term(self, request: Request) -> Response:
+        """Redirect to a preview for the term that contains the list's dates. A missing year is opened first."""
+        key = request.path_params["key"]
+        job = self._uploads.get(key)
+        translate = translations_for(request)
+        if job is None or job.review is None:
+            raise HTTPException(404, translate("lists.gone"))
+        fields = await read_form(request)
+        history = self._follower.history
+        url = f"{PATH}/{key}"
+        offer = describe_outside_dates(history, self._config, job, actor_of(current_user(request)), translate)
+        # The terms may have changed since the button named one.
+        if offer is None or offer.other_term is None or offer.other_term.name != fields.get("periodo"):
+            return RedirectResponse(url, 303)
+        term, year = offer.other_term
+        if year and (failure := await open_year(request, history, self._config, self._command_sender, year, url)):
+            return failure
+        # "First day" was that of the earlier term.
+        return await self.handle_upload(request, FormData({**job.review.same_file_form, "periodo": term, "desde": ""}))
+
     async def show_preview(self, request: Request) -> Response:
         job = self._uploads.get(request.path_params["key"])
         person = current_user(request)
@@ -275,29 +300,44 @@ class _ImportPages:
 
     def _render_import(self, request: Request, job: ImportJob) -> Response:
         """Render an import: its progress, its preview, or its results once sending has ended."""
+        translate = translations_for(request)
+        title_key = "imports.between_terms.title" if is_year(self._follower.history, job.term) else "imports.title"
+        title = translate(title_key, file=job.name, term=job.term)
         if job.planning_progress is not None or job.is_sending:
-            return render_template(request, "rooms/import_preview.html", job=job, is_busy=True)
+            return render_template(request, "rooms/import_preview.html", job=job, title=title, is_busy=True)
         person = current_user(request)
         rooms = {cell.room.id for cell in self._map_builder.get_room_map(job.term).cells}
-        translate = translations_for(request)
         view = ImportView(job, self._config, self._follower, rooms, person, translate)
+        history = self._follower.history
         week_numbers = job.review and build_week_numbers_question(job.parsed_file, job.review.same_file_form, translate)
         return render_template(
             request,
             "rooms/import_preview.html",
             job=job,
+            title=title,
             is_busy=False,
+            key=request.path_params["key"],
             is_operator=operator_principal(person) is not None,
             no_keys=", ".join(_forbidden_faculties(job, self._config, person)),
             **view.values(),
             week_numbers=week_numbers,
-            schedule_url=self._schedule_url(job.term),
-            publishing_url=publishing_url(self._follower.history, job.term),
+            schedule_url=self._schedule_url(job),
+            publishing_url=publishing_url(history, job.term),
+            outside_dates=describe_outside_dates(history, self._config, job, actor_of(person), translate),
+            needs_operator=is_year_closed_to(history, actor_of(person), job.term),
         )
 
-    def _schedule_url(self, term: str) -> str:
-        """Return the URL of the day grid on the term's nearest weekday, since a weekend would look empty."""
+    def _schedule_url(self, job: ImportJob) -> str:
+        """Return the URL of the day grid on the term's nearest weekday, since a weekend would look empty.
+
+        Most days of a year would look empty too, so there it is the list's first date.
+        """
+        term = job.term
         calendar = self._map_builder.calendar(term)
+        if calendar is not None and is_year(self._follower.history, term):
+            times = union(Times.of(request.requirements.times) for request in job.requests)
+            if meetings := DatedTimes(times, (), calendar).occurrences():
+                return day_url(term, meetings[0].day)
         day = nearest_day(calendar, today())
         if day.weekday() >= SATURDAY:
             monday = day + timedelta(7 - day.weekday())
