@@ -19,6 +19,7 @@ from projections.rooms.decisions.blocking_requests import HeldRoom
 from projections.rooms.domain import term_rules
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges, restrict_to_weeks
 from projections.rooms.domain.term_calendar import parse_date
+from projections.rooms.queries.years import first_day_in_name
 
 ENGLISH: Final = "en"
 _OWNER: Final = "it (?:belongs to|is held for) (?P<program>.+?)"
@@ -45,7 +46,8 @@ def translate_refusal(reason: str | None, translate: Translations) -> str:
     """Translate the reason for a refusal. Return "" if it has no translation; pages then explain only its code."""
     if isinstance(reason, DetailedReason) and reason.code in term_rules.VIOLATION_TEXTS:
         return violation_in_words(reason.code, reason.values, translate)
-    if reason is None or translate.language == ENGLISH:
+    # The servers' English text would show the name of a year.
+    if reason is None or (translate.language == ENGLISH and not _is_about_a_years_room(reason)):
         return reason or ""
     if isinstance(reason, DetailedReason):
         text = _translate_reason_code(reason.code, reason.values, translate)
@@ -55,6 +57,12 @@ def translate_refusal(reason: str | None, translate: Translations) -> str:
         if match := re.fullmatch(pattern, reason):
             return _translate_reason_code(code, _parse_legacy_values(match), translate)
     return rename_collision_in_words(reason, translate)
+
+
+def _is_about_a_years_room(reason: str) -> bool:
+    if not isinstance(reason, DetailedReason) or reason.code != ReasonCode.ROOM_IN_OTHER_TERM:
+        return False
+    return first_day_in_name(str(reason.values.get("term"))) is not None
 
 
 def rename_collision_in_words(reason: str | None, translate: Translations) -> str:

@@ -57,7 +57,6 @@ def test_closing_a_building_for_the_winter_moves_both_terms_and_opens_the_year(s
     check_look(preview(browse, "cerrar", ["Ash", "Elm"], "es", **WINTER), "closure-steps")
     page = preview(browse, "cerrar", ["Ash", "Elm"], **WINTER)
     assert page.texts("#steps li") == [
-        "Open the calendar for August 31, 2026 to August 29, 2027, so that dates between terms can be used.",
         "Take one section of term Fall out of the rooms.",
         "Take one section of term Spring out of the rooms.",
         "Close Ash Elm: December 1, 2026 to February 12, 2027.",
@@ -119,9 +118,7 @@ def test_counts_of_a_closure_and_its_reopening_agree_with_their_buttons(site, br
     page.click("Close, and move one section")
     page = preview(browse, "reabrir", ["Ash"], desde="2027-02-01")
     page.click("Reopen, and move it back")
-    assert page.text("#summary") == (
-        "Done. One section got another room. One of them still has no room for other meetings."
-    )
+    assert page.text("#summary") == "Done. One section moved back. One of them still has no room for other meetings."
 
 
 def test_a_closure_in_two_years_is_stored_in_both_and_reopened_in_both(site):
@@ -190,7 +187,7 @@ def test_a_refused_step_leaves_the_rooms_open_and_a_new_preview_has_the_rest(sit
     monkeypatch.setattr(CommandSender, "send_admin_command", send_after_a_colleague)
     page.submit()
     assert "the rooms are still open" in page.text("#summary")
-    assert page.texts("#steps b")[:3] == ["Done."] * 3
+    assert page.texts("#steps b")[:2] == ["Done."] * 2
     assert "Talk" in page.text("#steps .problem")
     check_look(browse(page.url), "closure-stopped")
 

@@ -37,6 +37,8 @@ from ops.services.bookings.correction_effects import (
 )
 from ops.services.bookings.corrections import find_concurrent_changes
 from ops.services.bookings.effect_records import effects_to_json
+from ops.services.closures.closure_texts import lifted_closure_in_words
+from ops.services.closures.existing_closures import ExistingClosure
 from ops.services.plans import Actor, CommandPlan, ReadHistory
 from ops.services.server_requests import command_to_request
 from ops.services.terms.term_dates import find_term_calendar
@@ -91,7 +93,8 @@ class CorrectionDraft(NamedTuple):
     """A correction, its term's calendar, and the command line that retries it.
 
     `problem` says why the command is empty. A retry can still send it: if the first attempt was applied, the servers
-    look up its result by id. `remaining_closures` describes the closures of other terms that a reopening leaves.
+    look up its result by id. `remaining_closures` describes the closures of other terms that a reopening leaves, and
+    `lifted_closures` are those that it shortens or ends.
     """
 
     command: CorrectPlacements | Release
@@ -99,6 +102,7 @@ class CorrectionDraft(NamedTuple):
     calendar: TermCalendar | None
     problem: str = ""
     remaining_closures: Sequence[str] = ()
+    lifted_closures: Sequence[ExistingClosure] = ()
 
     @staticmethod
     def from_plan(
@@ -200,11 +204,25 @@ def _build_reply_details(
     rejected_requests: Sequence[RejectedRequest],
     output: str,
 ) -> ReplyDetails:
-    details = build_effect_details(effects, output)
+    details = add_lifted_closures(build_effect_details(effects, output), draft.lifted_closures)
     closures = () if isinstance(draft.command, Release) else closures_in_words(draft.command, draft.calendar, ENGLISH)
     # "Open" would be untrue of a room that another term keeps closed.
     lines = [printable_text(f"rooms        {text}") for text in draft.remaining_closures or closures]
     return add_rejected_requests(details._replace(lines=[*lines, *details.lines]), rejected_requests)
+
+
+def add_lifted_closures(details: ReplyDetails, closures: Sequence[ExistingClosure]) -> ReplyDetails:
+    if not closures:
+        return details
+    lines = []
+    records = []
+    for closure in closures:
+        text = lifted_closure_in_words(closure, ENGLISH)
+        lines.append(printable_text(f"lifts        {text}"))
+        records.append(
+            {"semester": closure.term, "rooms": closure.rooms, "reason": closure.reason, "description": text}
+        )
+    return ReplyDetails({**details.fields, "lifted_closures": records}, [*lines, *details.lines])
 
 
 def add_rejected_requests(details: ReplyDetails, rejected_requests: Sequence[RejectedRequest]) -> ReplyDetails:

@@ -11,6 +11,7 @@ from nodes.config.cluster import ClusterConfig
 from ops.services.bookings.correct import TermCorrection
 from ops.services.bookings.correction_scope import InvalidCorrection
 from ops.services.closures.closed_rooms import ClosedRooms
+from ops.services.closures.existing_closures import find_covering_closures
 from ops.services.closures.steps import CorrectionStep, OpeningStep, StepPlan
 from ops.services.days import DayRange
 from ops.services.plans import Actor
@@ -59,6 +60,7 @@ def plan_closure(
     ends = {name: _end_of_past_meetings(history, name, rooms, now) for name in affected if begins_now}
     start_minute = max(ends.values(), default=0)
     steps = []
+    covering_closures = []
     has_times = False
     for name, calendar in affected.items():
         times = calendar.days(first, last) & Times.of(correction.during)
@@ -78,6 +80,7 @@ def plan_closure(
             allow_unplaced=correction.allow_unplaced,
             read_seq=history.seq,
         )
+        covering_closures += find_covering_closures(history, command)
         if command.changes or (command.closes and not _are_closed(history, name, rooms, times)):
             steps.append(CorrectionStep(calendar, command))
 
@@ -92,7 +95,7 @@ def plan_closure(
     for year in years:
         if plans := plan_year_opening(history, config, actor, year):
             openings.append(OpeningStep(year.calendar, [plan.command for plan in plans]))
-    return StepPlan(role, openings, steps)
+    return StepPlan(role, openings, steps, covering_closures)
 
 
 def _days_of_closure(

@@ -11,6 +11,7 @@ from ops.services.bookings.correction_scope import CorrectionScope, InvalidCorre
 from ops.services.bookings.corrections import CorrectionBuilder
 from ops.services.bookings.displaced_sections import moves_back_to_reopened_rooms
 from ops.services.closures.closed_rooms import ClosedRooms, find_unknown_room
+from ops.services.closures.existing_closures import find_lifted_closures
 from ops.services.closures.steps import CorrectionStep, StepPlan
 from ops.services.days import DayRange
 from ops.services.plans import Actor
@@ -53,7 +54,7 @@ def plan_reopening(
         closures = _closed_times(history, name, rooms)
         if closed_ids := [room for room, closed_times in closures.items() if closed_times.overlaps(times)]:
             command = builder.reopen(closed_ids)._replace(transaction_id=str(uuid4()))
-            reopenings.append(CorrectionStep(calendar, command))
+            reopenings.append(CorrectionStep(calendar, command, lifted_closures=find_lifted_closures(history, command)))
         if correction.returns and (changes := moves_back_to_reopened_rooms(builder, ids, in_all_terms=True)):
             command = builder.base_command._replace(transaction_id=str(uuid4()), changes=changes)
             returns.append(CorrectionStep(calendar, command, moves_back=True))

@@ -19,6 +19,7 @@ from ops.services.bookings.correction_effects import (
     require_previewed_outcome,
     rooms_machine,
 )
+from ops.services.closures.existing_closures import ExistingClosure
 from ops.services.terms.years import OpeningRequest
 from ops.text.corrections import correction_times
 from projections.rooms import events
@@ -40,13 +41,14 @@ class OpeningStep(NamedTuple):
 class CorrectionStep(NamedTuple):
     """Correct one term. A dry run adds `result`, and makes the command name every room.
 
-    `moves_back` means that its sections return to reopened rooms.
+    `moves_back` means that its sections return to reopened rooms. `lifted_closures` are those that it reopens.
     """
 
     calendar: TermCalendar
     command: CorrectPlacements
     result: DryRunResult | None = None
     moves_back: bool = False
+    lifted_closures: Sequence[ExistingClosure] = ()
 
     @property
     def requests(self) -> Sequence[CorrectRequest | PlacementsRequest]:
@@ -58,11 +60,19 @@ class CorrectionStep(NamedTuple):
 
 
 class StepPlan(NamedTuple):
-    """Steps to send in order. After any of them no class is in a closed room, so a failure needs no rollback."""
+    """Steps to send in order. After any of them no class is in a closed room, so a failure needs no rollback.
+
+    `covering_closures` already keep some of a closure's rooms closed at all its times.
+    """
 
     role: Principal
     openings: Sequence[OpeningStep]
     corrections: Sequence[CorrectionStep]
+    covering_closures: Sequence[ExistingClosure] = ()
+
+    @property
+    def lifted_closures(self) -> list[ExistingClosure]:
+        return [closure for step in self.corrections for closure in step.lifted_closures]
 
     @property
     def steps(self) -> list[OpeningStep | CorrectionStep]:

@@ -22,6 +22,7 @@ from ops.services.bookings.corrections import (
     find_concurrent_changes,
     sections_in_correction,
 )
+from ops.services.closures.existing_closures import ExistingClosure, find_covering_closures, find_lifted_closures
 from ops.services.errors import Forbidden, InvalidInput
 from ops.services.outside_accounts import outside_account_notes
 from ops.services.terms.term_dates import find_term_calendar
@@ -87,6 +88,7 @@ class PendingCorrection:
 
     - `command`: names every room, so that the servers apply what the preview showed
     - `replan`: builds it again if a booking changes meanwhile; None if the user must then start over
+    - `lifted_closures`, `covering_closures`: as they were before the correction
     - `is_outdated`: whether a booking has changed, so that it can no longer be confirmed
     - `is_sent`: whether an attempt with an unknown outcome may have been applied
     - `result_seq`: None until the servers accept it; then its event, or 0 if nothing had to change
@@ -101,6 +103,8 @@ class PendingCorrection:
     sections: Sequence[BookingEffect]
     alternatives: Mapping[SectionKey, Sequence[Room]]
     rejected_requests: Sequence[RejectedRequest] = ()
+    lifted_closures: Sequence[ExistingClosure] = ()
+    covering_closures: Sequence[ExistingClosure] = ()
     is_outdated: bool = False
     is_sent: bool = False
     result_seq: int | None = None
@@ -168,6 +172,8 @@ class CorrectionPreviews:
             sections=result.effects,
             alternatives=result.alternatives,
             rejected_requests=result.rejected_requests,
+            lifted_closures=find_lifted_closures(history, command),
+            covering_closures=find_covering_closures(history, command),
         )
         key = self.pending_corrections.store(pending_correction)
         return RedirectResponse(f"{PATH}/{key}", 303)

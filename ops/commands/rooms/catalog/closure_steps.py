@@ -15,6 +15,7 @@ from ops.commands.log.command_log import local_log
 from ops.commands.rooms.correction_submission import (
     ENGLISH,
     SubmissionOptions,
+    add_lifted_closures,
     add_rejected_requests,
     build_effect_details,
     describe_missing_rooms,
@@ -26,6 +27,7 @@ from ops.commands.terminal.output import print_json
 from ops.commands.terminal.wrapping import echo
 from ops.config.time_zone import current_moment
 from ops.errors import REFUSED, OperationError
+from ops.services.closures.existing_closures import ExistingClosure
 from ops.services.closures.step_texts import step_in_words
 from ops.services.closures.steps import CorrectionStep, OpeningStep, StepPlan, dry_run_steps
 from ops.services.server_requests import exit_status_of, is_unanswered
@@ -92,6 +94,7 @@ def _describe_steps(
     records: list[dict[str, Any]] = []
     effects: list[BookingEffect] = []
     rejected_requests: list[RejectedRequest] = []
+    lifted_closures: list[ExistingClosure] = []
     for index, step in enumerate(steps):
         answer = answers[index] if index < len(answers) else None
         status = _status_of(answer) if answers else "planned"
@@ -104,7 +107,9 @@ def _describe_steps(
         if isinstance(step, CorrectionStep) and step.result and status in ("planned", "done"):
             effects += step.result.effects
             rejected_requests += step.result.rejected_requests
-    details = add_rejected_requests(build_effect_details(effects, output), rejected_requests)
+            lifted_closures += step.lifted_closures
+    details = add_lifted_closures(build_effect_details(effects, output), lifted_closures)
+    details = add_rejected_requests(details, rejected_requests)
     return ReplyDetails({**details.fields, "steps": records}, [*lines, *details.lines])
 
 

@@ -30,6 +30,8 @@ from ops.config.time_zone import current_moment, today
 from ops.services.bookings.correct import TermCorrection
 from ops.services.bookings.correction_scope import InvalidCorrection
 from ops.services.closures.closing import plan_closure
+from ops.services.closures.closure_texts import lifted_closure_in_words
+from ops.services.closures.existing_closures import ExistingClosure, find_lifted_closures
 from ops.services.closures.reopening import describe_remaining_closures, is_closed_only_elsewhere, plan_reopening
 from ops.services.closures.step_texts import step_in_words
 from ops.services.closures.steps import StepPlan
@@ -137,8 +139,9 @@ def reopen(
 ) -> None:
     """Reopen each closed ROOM, so that it can be allocated again.
 
-    If only a year or an overlapping term has closed the rooms, they are reopened there. If the closure displaced
-    sections, you are asked whether they return. Without a terminal they stay where they are, unless you pass --return.
+    The rooms open on these dates, whatever closed them; the output names each closure that is lifted. If only a year
+    or an overlapping term has closed the rooms, they are reopened there. If the closure displaced sections, you are
+    asked whether they return. Without a terminal they stay where they are, unless you pass --return.
 
     \b
     Examples:
@@ -161,34 +164,37 @@ def reopen(
     draft = draft_room_correction("room reopen", rooms, correction, limits, options)
     command = draft.command
     assert isinstance(command, CorrectPlacements)
+    lifted_closures = find_lifted_closures(history, command)
     if returns is None:
         effects = dry_run_on_local_log(options.cluster, command).effects if command.changes else ()
-        returns = _prompt_to_move_sections_back(effects)
+        returns = _prompt_to_move_sections_back(effects, lifted_closures)
     if returns:
         draft = draft._replace(retry_command=draft.retry_command.replace("room reopen", "room reopen --return", 1))
     else:
         draft = draft._replace(command=command._replace(changes=()))
     closures = describe_remaining_closures(history, correction, today())
     remaining = [f"{text}; add --across-terms to reopen it there too" for text in closures]
-    submit_correction(draft._replace(remaining_closures=remaining), sender)
+    submit_correction(draft._replace(remaining_closures=remaining, lifted_closures=lifted_closures), sender)
 
 
 def _reopen_across_terms(plan: StepPlan, term: str, returns: bool | None, options: CorrectionOptions) -> None:
     sender = options.submission_options
     plan = dry_run_plan(plan.without_returns() if returns is False else plan, sender)
     effects = [effect for step in plan.corrections if step.result for effect in step.result.effects]
-    if returns is None and not _prompt_to_move_sections_back(effects):
+    if returns is None and not _prompt_to_move_sections_back(effects, plan.lifted_closures):
         plan = plan.without_returns()
     submit_steps(plan, term, sender)
 
 
-def _prompt_to_move_sections_back(effects: Sequence[BookingEffect]) -> bool:
+def _prompt_to_move_sections_back(effects: Sequence[BookingEffect], lifted_closures: Sequence[ExistingClosure]) -> bool:
     if not effects:
         return False
     sections = format_count(len(effects), "displaced section")
     if not sys.stdin.isatty():
         echo(f"note: {sections} will not move back, because --return was not given", err=True)
         return False
+    for closure in lifted_closures:
+        echo(printable_text(f"This lifts {lifted_closure_in_words(closure, ENGLISH)}"), err=True)
     for section in effects:
         echo(printable_text(f"{section.name}: {'; '.join(effects_in_words(section, ENGLISH))}"), err=True)
     return click.confirm(f"Move {sections} back?", default=True, err=True)

@@ -101,7 +101,8 @@ def pending_decision_groups(
         visible = slice(first, first + PAGE_ROWS) if kind == unfolded else slice(NAMED)
         if kind == CLOSED_ROOM:
             rows = [_closure_row(overviews[0].term, closure, person, translate) for closure in closures[visible]]
-            yield DecisionGroup(kind, sum(len(closure.rooms) for closure in closures), total, rows)
+            rooms = {room for closure in closures for room in closure.rooms}
+            yield DecisionGroup(kind, len(rooms), total, rows)
         else:
             rows = [_section_row(history, *entry, person, translate) for entry in sections[visible]]
             placeable_count = sum(bool(section.free_rooms) or section.has_free_dates for _, section in sections)

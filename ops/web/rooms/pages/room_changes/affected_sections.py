@@ -14,9 +14,8 @@ from ops.text.corrections import (
     section_rooms_in_words,
     section_state_in_words,
 )
-from ops.text.dates import dates_in_words
+from ops.text.dates import dates_in_words, requested_times_in_words
 from ops.text.effects import crowding_in_words, schedule_changes_in_words
-from ops.text.meeting_times import hours_in_words
 from ops.text.placements import append_date_limits
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
@@ -71,7 +70,8 @@ def affected_section_rows(
         old_text = ", ".join(old_rooms) or section_rooms_in_words(old_section, translate)
         unplaced_dates = "" if section.unplaced is None else dates_in_words(section.unplaced, translate)
         if section.unplaced is not None and not unplaced_dates:
-            unplaced_dates = hours_in_words(section.requirements.times, translate) or translate("reason.all_week")
+            times_text = requested_times_in_words(section.requirements.times, pending_correction.calendar, translate)
+            unplaced_dates = times_text or translate("reason.all_week")
         lost_rooms = abbreviate_room_ids([move.room for move in section.moved if move.room and not move.to])
         yield AffectedSectionRow(
             old_section.request,
@@ -123,7 +123,9 @@ def outcome_sentences(
     moving = sum(bool(row.new_rooms) and not row.unplaced_dates for row in rows)
     unseated = sum(section.unseated for section in sections)
     if kind == REOPEN and rows:  # all of them move back, even those that lack a room on other dates
-        yield translate.translate_html("preview.done.moving" if is_done else "preview.may_return", count=len(rows))
+        yield translate.translate_html("preview.done.returning" if is_done else "preview.may_return", count=len(rows))
+    elif kind == UNDO and moving:
+        yield translate.translate_html(f"preview.{tense}.returning", count=moving)
     elif moving or not (unplaced_count or unseated):
         yield translate.translate_html(f"preview.{tense}.moving", count=moving)
     if unplaced_count:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
+from urllib.parse import parse_qsl, urlencode, urlsplit
 
 from starlette.concurrency import run_in_threadpool
 from starlette.datastructures import FormData
@@ -17,9 +18,11 @@ from nodes.rooms.wire.schema import Res
 from ops.config.time_zone import current_moment, today
 from ops.services.bookings.correction_effects import applied_effects
 from ops.services.bookings.corrections import sections_in_correction
-from ops.services.closures.step_texts import step_in_words
+from ops.services.closures.closure_texts import closure_name, lifted_closure_in_words
+from ops.services.closures.step_texts import page_step_in_words
 from ops.services.closures.steps import CorrectionStep, StepPlan, dry_run_steps
 from ops.text.refusals import translate_refusal
+from ops.text.term_labels import term_label
 from ops.text.translations import Translations
 from ops.web.actions.commands import CLOSE, REOPEN, CommandSender, refusal_if_too_large
 from ops.web.actions.dry_runs import run_on_state_in_child
@@ -150,12 +153,14 @@ class ClosureStepPages:
         pending = self._require_pending(request)
         translate = translations_for(request)
         origin = pending.origin
-        views = [_step_view(pending, index, translate) for index in range(len(pending.plan.steps))]
-        corrections = [pending.corrections[step.command.transaction_id] for step in pending.plan.corrections]
+        plan = pending.plan
+        # Users need not know about years, so the steps that open them are not listed.
+        numbered_steps = enumerate(plan.corrections, start=len(plan.openings))
+        views = [_step_view(pending, index, step, translate) for index, step in numbered_steps]
+        corrections = [pending.corrections[step.command.transaction_id] for step in plan.corrections]
         rows = [row for view in views for row in view.rows]
         sections = [section for correction in corrections for section in correction.sections]
         readers = set[str]().union(*map(self._previews.reason_readers, corrections))
-        refusal = pending.refusal
         return render_template(
             request,
             "rooms/closure_steps.html",
@@ -163,9 +168,11 @@ class ClosureStepPages:
             kind=origin.kind,
             title=translate(f"preview.titles.{origin.kind}", subject=origin.subject),
             steps=views,
+            lifted=[lifted_closure_in_words(closure, translate) for closure in plan.lifted_closures],
+            covering=[closure_name(closure, translate) for closure in plan.covering_closures],
             summary=list(outcome_sentences(origin.kind, rows, sections, translate, is_done=pending.is_finished)),
             stopped=_stop_key(pending),
-            failure=refusal and (translate_refusal(refusal.reason, translate) or refusal.code),
+            failure=_describe_failure(pending, translate),
             moving=sum(origin.kind == REOPEN or not row.unplaced_dates for row in rows),
             lost_meetings=sum(map(_count_lost_meetings, sections)),
             reason=corrections[0].command.reason if corrections else "",
@@ -241,18 +248,16 @@ def _with_form_choices(pending: PendingSteps, form: FormData) -> StepPlan:
     return plan._replace(corrections=corrections)
 
 
-def _step_view(pending: PendingSteps, index: int, translate: Translations) -> StepView:
-    step = pending.plan.steps[index]
-    view = StepView(step_in_words(step, translate), _state_of_step(pending, index))
-    if not isinstance(step, CorrectionStep):
-        return view
+def _step_view(pending: PendingSteps, index: int, step: CorrectionStep, translate: Translations) -> StepView:
     command = step.command
-    view = view._replace(seq=pending.done.get(index, 0))
+    view = StepView(page_step_in_words(step, translate), _state_of_step(pending, index), pending.done.get(index, 0))
     if pending.is_started and index not in pending.done:
         return view
-    heading = translate(
-        "steps.headings.year" if first_day_in_name(command.term) else "steps.headings.term", term=command.term
-    )
+    if first_day_in_name(command.term):
+        years = {each.command.term for each in pending.plan.corrections if first_day_in_name(each.command.term)}
+        heading = term_label(command.term, translate, with_dates=len(years) > 1)
+    else:
+        heading = translate("steps.headings.term", term=command.term)
     rows = affected_section_rows(pending.corrections[command.transaction_id], translate, _field_prefix(index))
     return view._replace(heading=heading, rows=list(rows))
 
@@ -262,9 +267,19 @@ def _state_of_step(pending: PendingSteps, index: int) -> str:
         return ""
     if index in pending.done:
         return "done"
-    if index > len(pending.done):
+    # If a year could not be opened, the first listed step shows the failure.
+    if index > max(len(pending.done), len(pending.plan.openings)):
         return "waiting"
     return "unanswered" if pending.refusal is None else "refused"
+
+
+def _describe_failure(pending: PendingSteps, translate: Translations) -> str:
+    refusal = pending.refusal
+    if refusal is None:
+        return ""
+    if len(pending.done) < len(pending.plan.openings):  # the servers' reason would name the year
+        return translate("steps.year_not_opened", code=refusal.code or refusal.status)
+    return translate_refusal(refusal.reason, translate) or refusal.code or ""
 
 
 def _stop_key(pending: PendingSteps) -> str:
@@ -279,4 +294,13 @@ def _stop_key(pending: PendingSteps) -> str:
 
 def _reopen_url(pending: PendingSteps) -> str:
     """Return the URL of the form that reverses a closure. It is the closure's own form, with its rooms and dates."""
-    return pending.origin.url.replace(f"accion={CLOSE}", f"accion={REOPEN}", 1) if pending.origin.kind == CLOSE else ""
+    if pending.origin.kind != CLOSE:
+        return ""
+    plan = pending.plan
+    fields = dict(parse_qsl(urlsplit(pending.origin.url).query)) | {"accion": REOPEN}
+    holders = [step.command.term for step in plan.corrections if step.command.closes]
+    holders += [closure.term for closure in plan.covering_closures]
+    # A form offers the rooms that its own term or a year has closed, but not those that a later term has.
+    if holders and not first_day_in_name(holders[0]):
+        fields["periodo"] = holders[0]
+    return f"{PATH}?{urlencode(fields)}"

@@ -27,6 +27,7 @@ from ops.services.bookings.correction_scope import CorrectionScope
 from ops.services.bookings.corrections import find_concurrent_changes
 from ops.services.bookings.missing_rooms import plan_room_search
 from ops.services.bookings.undo import plan_undo
+from ops.services.closures.closure_texts import closure_name, lifted_closure_in_words
 from ops.services.server_requests import ignored_start_date_warning
 from ops.text.actors import actor_in_words
 from ops.text.corrections import (
@@ -111,6 +112,8 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
             reason_readers=previews.reason_readers(pending_correction),
             scope_note=_scope_note(command, translate),
             closures=list(closures_in_words(command, calendar, translate)),
+            lifted=[lifted_closure_in_words(closure, translate) for closure in pending_correction.lifted_closures],
+            covering=[closure_name(closure, translate) for closure in pending_correction.covering_closures],
             rows=rows,
             moving=sum(bool(row.new_rooms) for row in rows),
             summary=list(_summary_sentences(pending_correction, rows, translate)),

@@ -29,7 +29,7 @@ from ops.services.closures.reopening import plan_reopening
 from ops.services.closures.steps import StepPlan
 from ops.services.days import DayRange
 from ops.services.errors import Forbidden, InvalidInput, input_error_in_words
-from ops.text.dates import date_in_words, dates_in_words
+from ops.text.dates import date_in_words, date_with_year_in_words, dates_in_words
 from ops.text.translations import Translations
 from ops.web.actions.commands import (
     CHANGED,
@@ -60,6 +60,7 @@ from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.term_calendar import InvalidDates, parse_date
 from projections.rooms.history.booking import Booking
 from projections.rooms.queries.placements import Occupant
+from projections.rooms.queries.years import is_year
 
 ACTS: Final = MOVE, SWAP, CLOSE, REOPEN
 
@@ -149,6 +150,9 @@ def build_routes(
         ]
         descriptions = [(occupant.section, _describe_occupant(occupant, translate)) for occupant in departing_occupants]
         calendar = builder.calendar
+        is_between_terms = is_year(history, room_map.term)
+        # "Between terms" does not tell the user in which year its days lie.
+        format_day = date_with_year_in_words if is_between_terms else date_in_words
         return render_template(
             request,
             "rooms/correct.html",
@@ -170,8 +174,9 @@ def build_routes(
             seq=history.seq,
             calendar=calendar,
             problem=problem,
-            default_first=date_in_words(calendar.first, translate) if calendar and today() < calendar.first else "",
-            default_last=calendar and date_in_words(calendar.last, translate),
+            is_between_terms=is_between_terms,
+            default_first=format_day(calendar.first, translate) if calendar and today() < calendar.first else "",
+            default_last=calendar and format_day(calendar.last, translate),
             conflicts=previews.conflict_rows(request),
             limits={name: fields.get(name, "") for name in LIMITS},
             **scope_template_context(fields, calendar, translate),

@@ -1,0 +1,35 @@
+"""Internal: describe the closures that a reopening lifts or that cover a new one, for pages and commands alike."""
+
+from __future__ import annotations
+
+from ops.services.closures.existing_closures import ExistingClosure
+from ops.text.dates import date_range_in_words, dates_in_words
+from ops.text.reasons import translated_reason
+from ops.text.room_ranges import abbreviate_room_ids
+from ops.text.translations import Translations
+from projections.rooms.domain.dated_times import DatedTimes
+
+
+def lifted_closure_in_words(closure: ExistingClosure, translate: Translations) -> str:
+    """Return a text such as `“painting” (Oak, February 1 to 26); it remains in force February 13 to 26`."""
+    name = closure_name(closure, translate)
+    if not closure.remainder.times:
+        return name
+    return translate("closures.shortened", closure=name, dates=_closed_dates(closure.remainder, translate))
+
+
+def closure_name(closure: ExistingClosure, translate: Translations) -> str:
+    return translate(
+        "closures.name",
+        reason=translated_reason(closure.reason, translate),
+        rooms=abbreviate_room_ids(closure.rooms),
+        dates=_closed_dates(closure.when, translate),
+    )
+
+
+def _closed_dates(when: DatedTimes, translate: Translations) -> str:
+    if dates := dates_in_words(when, translate):
+        return dates
+    if when.calendar is None:
+        return translate("placements.whole_term")
+    return date_range_in_words(when.calendar.first, when.calendar.last, translate)
