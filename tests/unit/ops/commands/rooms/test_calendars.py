@@ -154,11 +154,12 @@ def test_changing_term_dates_increments_the_icalendar_sequence():
 
 
 @pytest.mark.parametrize("calendar", [dated, weekly])
-def test_a_meeting_without_a_room_has_no_location(calendar):
+def test_a_meeting_without_a_room_says_so_in_its_location(calendar):
     campus = FallCampus(40)
     campus.book("Algebra", "MO 12:00-13:00")
     campus.close("A-1", TWO_WEEKS, allow_unplaced=True)
-    assert [start[:5] for start, room in displayed_meetings(calendar(campus)) if room is None] == ["10-12", "10-19"]
+    meetings = displayed_meetings(calendar(campus))
+    assert [start[:5] for start, room in meetings if room == "Sin aula / No room"] == ["10-12", "10-19"]
 
 
 @pytest.mark.parametrize("calendar", [dated, weekly])
