@@ -28,6 +28,11 @@ with aulario.connect(target, token=token or None) as client:
     for rows in "list.csv", [{"faculty": 1, "program": "Botany", "hours": "Th 8-10"}]:
         for plan in True, False:
             assert client.import_sections(term, rows, plan=plan).sections
+    [section] = client.import_sections(term, "10.csv").sections
+    client.change(section.transaction_id, faculty=2, seats=5, reason="Fewer")
+    client.import_sections(term, "20.csv")
+    [question] = client.questions(term)
+    assert client.settle(question, use_list=False).receipt
     for path in "absent.csv", "empty.csv", "large.csv":
         with suppress(aulario.InvalidArgument):
             client.import_sections(term, path)
@@ -46,6 +51,8 @@ def test_no_public_call_loads_a_server_package(api, writer, tmp_path, kind):
     assert [name for name in calls if f".{name}(" not in SCRIPT] == []
 
     (tmp_path / "list.csv").write_text("Faculty,Course,Hours\n1,Algebra,Fr 8-10\n")
+    for seats in 10, 20:
+        (tmp_path / f"{seats}.csv").write_text(f"Faculty,Course,Hours,Students\n2,Drama,Sa 8-10,{seats}\n")
     (tmp_path / "empty.csv").touch()
     with (tmp_path / "large.csv").open("wb") as file:
         file.truncate(tables.FILE_MB_MAX * 1_000_000 + 1)

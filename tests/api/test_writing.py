@@ -14,12 +14,23 @@ from tests.api.writing import EVERY_PRINCIPAL
 from tests.api.writing import writer as writer
 
 
+def raise_question(api, writer):
+    """Let a file contradict a change by hand. Return the path and the body that answer the question."""
+    path = f"/terms/{writer.term}/sections?list=drama&faculty=1"
+    [section] = writer.call("PUT", path, b"Course,Hours,Students\nDrama,Th 8-10,10\n")["sections"]
+    api.run("change", section["transaction_id"], "--seats", 5)
+    writer.call("PUT", path, b"Course,Hours,Students\nDrama,Th 8-10,20\n")
+    [question] = api.get("/questions", term=writer.term)["questions"]
+    return f"/faculties/1/requests/{question['id']}/question", {"answer": "mine", "seq": question["seq"]}
+
+
 def test_token_without_write_permission_is_refused_on_every_write_route(api, writer):
     term = writer.term
     booked = writer.request("booked")
     writer.request("held", hold=True)
     row = {"faculty": 1, "program": "Art", "hours": "Tu 8-10"}
     request_body = {"program": "Art", "term": term, "hours": ["WE 08:00-10:00"]}
+    question_path, question_answer = raise_question(api, writer)
     import_id = writer.send_list([row | {"program": "Wrong", "hours": "Fr 8-10"}])["import_id"]
     answer = {"faculty": 1, "id": writer.ask_as_requester("pending"), "accept": True}
     writer.request("changed", hours=["SA 08:00-10:00"])
@@ -32,6 +43,7 @@ def test_token_without_write_permission_is_refused_on_every_write_route(api, wri
             ("/client/send_change", {"arguments": {"plan": plan}}),
         ],
         "answer_requests_in_list": [("/answers", {"answers": [answer]})],
+        "answer_question": [(question_path, question_answer)],
         "undo_import": [(f"/imports/{import_id}", None)],
         "import_sections": [(f"/terms/{term}/sections{query}", {"sections": [row]}) for query in ("", "?plan=true")],
         "request_rooms": [(writer.path("new"), request_body), (writer.path("new-hold"), request_body | {"hold": True})],
