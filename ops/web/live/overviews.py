@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from datetime import date
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Final
 
 from nodes.config.cluster import ClusterConfig
@@ -15,6 +15,8 @@ from ops.config.catalog_file import configured_catalog
 from ops.web.live_updates import LiveUpdateHub
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.availability import Availability, DayAvailability
+from projections.rooms.queries.dated_schedule import ScheduledMeeting
+from projections.rooms.queries.day_events import events_on
 from projections.rooms.queries.overview import Overview, empty_overview, overview_of
 
 CACHED: Final = 16
@@ -35,6 +37,7 @@ class OverviewCache:
         self._cached_seq = history.seq
         self._cached_frame_cursor: str | None = None
         self._cached_overview = lru_cache(CACHED)(self._compute_overview)
+        self._cached_events = lru_cache(1)(partial(events_on, history))
         self.day: Callable[[Availability, date], DayAvailability] = lru_cache(CACHED)(Availability.free_rooms_on)
 
     def get(self, term: str, today: date, frame: str | None = None, minute: int = 0) -> Overview:
@@ -43,10 +46,19 @@ class OverviewCache:
         A refresh passes the current `frame` of live updates. Without one, the overview includes every event, so that
         users see their own last action.
         """
+        self._drop_outdated(frame)
+        return self._cached_overview(term, today, minute)
+
+    def events(self, today: date, frame: str | None = None) -> Sequence[ScheduledMeeting]:
+        """Return the day's meetings that are not weekly classes. `frame` is as for `get`."""
+        self._drop_outdated(frame)
+        return self._cached_events(today)
+
+    def _drop_outdated(self, frame: str | None) -> None:
         if self._cached_seq != self._history.seq and (frame is None or frame != self._cached_frame_cursor):
             self._cached_overview.cache_clear()
+            self._cached_events.cache_clear()
             self._cached_seq, self._cached_frame_cursor = self._history.seq, frame
-        return self._cached_overview(term, today, minute)
 
     def _compute_overview(self, term: str, today: date, minute: int) -> Overview:
         if term in self._history.terms:

@@ -44,6 +44,11 @@ def upcoming_terms(history: RequestHistory, current: str, today: date) -> list[s
     return names
 
 
+def upcoming_years(history: RequestHistory, today: date) -> list[str]:
+    """Return those of `open_years` that have not ended."""
+    return [name for name, calendar in open_years(history).items() if today <= calendar.last]
+
+
 def term_containing(
     history: RequestHistory, current: str, first: date, last: date, hidden_terms: Collection[str] = ()
 ) -> str | None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from datetime import date, datetime
 from itertools import groupby
 from operator import itemgetter
@@ -41,6 +41,7 @@ from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.availability import Availability, DayAvailability
 from projections.rooms.queries.overview import Overview, empty_overview, overview_of, terms_on
 from projections.rooms.queries.pending_decisions import CLOSED_ROOM, PendingSection
+from projections.rooms.queries.term_order import upcoming_terms, upcoming_years
 
 COLUMNS: Final = (
     "kind", "section", "seats", "hours", "room", "room_seats", "larger_room", "first", "last", "faculty_id",
@@ -75,6 +76,7 @@ def today(
     """Show what needs a decision: sections that lack a room on some or all dates, sections over capacity, closed
     rooms, and rooms that two terms were given at once. Past dates are left out, as are denied requests after
     `aulario dismiss`. If several terms are in progress, each is listed, and JSON, CSV and XLSX have the field "term".
+    Without --term, the years are added if they have rows, and so is the next term while none is in progress.
 
     Rows that an import did not apply are listed with both values. Decide about them with `aulario settle`.
 
@@ -96,6 +98,8 @@ def today(
     history = listed_history(cluster, at)
     require_known_faculty(faculty_id, cluster, history)
     overviews = _read_overviews(history, cluster, term, on, at)
+    further = [] if free or term else _further_overviews(history, overviews, faculty_id, translate)
+    overviews += further
     requests = () if free else history.pending_requests(term, None if faculty_id is None else {faculty_id})
     request_rows = [_request_row(booking, translate) for booking in requests]
     if free:  # the first term's grid already accounts for the others
@@ -122,8 +126,9 @@ def today(
             rows = list(_pending_decision_rows(history, overview, faculty_id, translate, limit))
             if overview is overviews[-1]:
                 rows += request_rows
-            _print_pending_decisions(rows, limit, translate)
-            if not overview.has_requests and not overview.is_closed:
+            if rows or not further:
+                _print_pending_decisions(rows, limit, translate)
+            if not overview.has_requests and not overview.is_closed and overview not in further:
                 click.echo("The term has no requests yet. Import them with: aulario import FILE")
         if at is None:
             print_import_lines(cluster, history, term, faculty_id)
@@ -159,6 +164,22 @@ def _read_overviews(
         return [empty_overview(term, availability, day)]
     require_term(term, history.terms)
     return [overview_of(history, term, day)]
+
+
+def _further_overviews(
+    history: RequestHistory,
+    listed: Sequence[Overview],
+    faculty_id: int | None,
+    translate: Translations,
+) -> list[Overview]:
+    """Return the overviews that the start page adds to the `listed` ones, if they have rows."""
+    day = listed[0].today
+    names = upcoming_years(history, day)
+    if not terms_on(history, day, None):
+        names = [*upcoming_terms(history, listed[0].term, day)[:1], *names]
+    listed_names = {overview.term for overview in listed}
+    overviews = [overview_of(history, name, day) for name in names if name not in listed_names]
+    return [each for each in overviews if any(_pending_decision_rows(history, each, faculty_id, translate, limit=0))]
 
 
 def _pending_decision_rows(

@@ -1,4 +1,4 @@
-"""/hoy: the start page, with what needs a decision and the free rooms by building and hour."""
+"""/hoy: the start page, with today's events, what needs a decision, and the free rooms by building and hour."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from datetime import date, datetime, timedelta
 from functools import partial
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 from urllib.parse import urlencode
 
 from starlette.exceptions import HTTPException
@@ -28,24 +28,42 @@ from ops.web.rooms.pages.approvals.answers import ResultStore, pending_requests_
 from ops.web.rooms.pages.bookings.new_request import bookable_faculties
 from ops.web.rooms.pages.bookings.room_batch import room_batch_context
 from ops.web.rooms.pages.pending_decisions import PAGE_ROWS, pending_decision_groups, user_faculty_ids
+from ops.web.rooms.pages.schedules.day import signed_in_audience
 from ops.web.rooms.pages.tour import LIST_PATH, tour_links
 from ops.web.routes import Access, PageRoute
 from ops.web.server import get_site_context, render_template, translations_for
 from ops.web.sessions import current_user
 from ops.web.shared_refreshes import REFRESH_HEADER
+from ops.web.views.event_list import EventList, build_event_list
 from ops.web.views.links import BOOKING_PATH, free_rooms_url, url_with_query
 from ops.web.views.questions import build_question_list
 from ops.web.views.room_map import RoomMapBuilder
-from projections.rooms.domain.term_calendar import InvalidDates, parse_date
+from ops.web.views.small_calendar import build_small_calendar
+from ops.web.views.visible_terms import VisibleTerms
+from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, parse_date
 from projections.rooms.queries.availability import DayAvailability
-from projections.rooms.queries.overview import Overview, nearest_day
-from projections.rooms.queries.term_order import upcoming_terms
-from projections.rooms.queries.years import open_years
+from projections.rooms.queries.overview import Overview, nearest_day, terms_on
+from projections.rooms.queries.term_order import upcoming_terms, upcoming_years
+from projections.rooms.queries.years import is_year, open_years
 
 PATH: Final = "/hoy"
 BUILDINGS_SHOWN: Final = 12
 _STATE: Final = ("periodo", "fecha", "ver", "pagina", "edificios")
 """The query parameters that the page's own links preserve."""
+
+_SCARCE_SHARES: Final = (0.5, 0.25, 0.1)
+
+
+class _Grid(NamedTuple):
+    """The free rooms of a day. `overview` is the page's term. `source` is the same or, between terms, a year."""
+
+    overview: Overview
+    source: Overview
+    day: DayAvailability
+
+    def free_rooms_url(self, hour: int, building: str | None) -> str:
+        term = self.overview.term if self.source is self.overview else ""  # the day grid finds a year by the date
+        return free_rooms_url(term, self.day.day, hour, building)
 
 
 def build_routes(
@@ -60,44 +78,66 @@ def build_routes(
     cache = OverviewCache(follower.history, config)
 
     def load_overview(request: Request, term: str, now: datetime) -> Overview:
-        frame = get_site_context(request).hub.current_cursor if REFRESH_HEADER in request.headers else None
         quarter = now.hour * 60 + now.minute // 15 * 15  # an exact time would defeat the cache
-        return cache.get(term, now.date(), frame, quarter)
+        return cache.get(term, now.date(), _live_frame(request), quarter)
 
-    def load_years(request: Request, shown_term: str, now: datetime) -> list[Overview]:
-        """Return the overviews of the years that have not ended. Their decisions are listed with those of any term."""
-        years = [name for name, calendar in open_years(history).items() if now.date() <= calendar.last]
-        return [load_overview(request, name, now) for name in years if name != shown_term]
+    def named_term(request: Request) -> str:
+        """Return the term in the address. A year counts as none, because every page lists the years' decisions."""
+        term = request.query_params.get("periodo", "")
+        return "" if is_year(history, term) else term
 
-    def load_overview_and_day(request: Request, now: datetime) -> tuple[Overview, DayAvailability]:
-        """Return the overview of the requested term, and the availability on the requested date."""
+    def year_in_place_of(overview: Overview, day: date) -> str | None:
+        """Return the year that describes a day on which the overview's term is not running."""
+        if overview.calendar is None and overview.term == config.current_term:
+            return None  # it overlaps nothing, so a year's grid would omit its bookings
+        if overview.calendar is not None and day in overview.calendar and not overview.is_closed:
+            return None
+        return next((name for name, calendar in open_years(history).items() if day in calendar), None)
+
+    def load_grid(request: Request, now: datetime) -> _Grid:
+        """Return the availability on the requested date, and the term of the page."""
         params = request.query_params
         translate = translations_for(request)
         try:
             day = parse_date(params["fecha"]) if params.get("fecha") else None
         except InvalidDates:
             raise HTTPException(400, translate("today.bad_date", text=params["fecha"][:20])) from None
-        term = params.get("periodo") or map_builder.terms_for_page(day or now.date())[0]
+        chosen_term = named_term(request)
+        term = chosen_term or map_builder.terms_for_page(day or now.date())[0]
         if not map_builder.has_term(term):
             raise HTTPException(404, translate("rooms.no_term", term=term))
         overview = load_overview(request, term, now)
+        year = None if chosen_term else year_in_place_of(overview, day or now.date())
+        source = load_overview(request, year, now) if year else overview
         if day is None:
-            return overview, overview.day
-        if day != nearest_day(overview.calendar, day):
+            return _Grid(overview, source, source.day)
+        if day != nearest_day(source.calendar, day):
             raise HTTPException(404, translate("today.outside", date=str(day), term=term))
-        return overview, cache.day(overview.availability, day)
+        return _Grid(overview, source, cache.day(source.availability, day))
+
+    def list_events(request: Request, term: str, now: datetime) -> EventList:
+        audience = signed_in_audience(request, config)
+        terms = VisibleTerms(history, map_builder, audience, translations_for(request), links_name_dates=True)
+        return build_event_list(cache.events(now.date(), _live_frame(request)), terms, term)
 
     async def show_start_page(request: Request) -> Response:
         now = time_zone.now()
         translate = translations_for(request)
         person = current_user(request)
-        overview, day = load_overview_and_day(request, now)
+        grid = load_grid(request, now)
+        overview = grid.overview
+        source = grid.source
+        day = grid.day
         faculty_ids = user_faculty_ids(person)
         params = request.query_params
         number = max(_parse_optional_int(params.get("pagina", "")) or 1, 1)
-        is_running = overview.has_requests and not overview.is_closed and overview.day.day == overview.today
+        has_requests = overview.has_requests or source is not overview
+        is_running = has_requests and not source.is_closed and source.day.day == now.date()
         unfolded = params.get("ver", "")
-        overviews = [overview, *load_years(request, overview.term, now)]
+        overviews = [overview, *(load_overview(request, year, now) for year in upcoming_years(history, now.date()))]
+        chosen_term = named_term(request)
+        # Without a term in the address, the page's links to other days continue into the years.
+        years = [] if chosen_term else list(open_years(history).values())
         upcoming = upcoming_terms(history, config.current_term, now.date())
         groups = list(pending_decision_groups(history, overviews, person, faculty_ids, unfolded, number, translate))
         return render_template(
@@ -105,13 +145,18 @@ def build_routes(
             "rooms/today.html",
             overview=overview,
             grid=day,
-            free_rooms_url=free_rooms_url,
+            grid_source=source,
+            free_rooms_url=grid.free_rooms_url,
+            scarcity=_scarcity,
+            events=list_events(request, source.term, now),
+            is_in_term=bool(terms_on(history, now.date(), None)),
+            minute=60 * now.hour + now.minute,
             term_line=term_position_in_words(overview, translate),
             in_words=partial(_date_title, translate),
             hour=now.hour if is_running else None,
             ended_term=config.current_term if map_builder.has_ended(config.current_term) else "",
             next_term=next(iter(upcoming), ""),
-            book_url=url_with_query(BOOKING_PATH, {"periodo": params.get("periodo", "")}),
+            book_url=url_with_query(BOOKING_PATH, {"periodo": chosen_term}),
             groups=[group for group in groups if not group.is_decided],
             decided_groups=[group for group in groups if group.is_decided],
             questions=build_question_list(request, history, [each.term for each in overviews]),
@@ -119,13 +164,13 @@ def build_routes(
             page_number=number,
             page_rows=PAGE_ROWS,
             link=partial(_current_url_with, request),
-            terms=map_builder.terms(overview.term),
-            before=_offset_date_within_term(overview, day.day, -1),
-            after=_offset_date_within_term(overview, day.day, 1),
+            terms=[term for term in map_builder.terms(overview.term) if not is_year(history, term)],
+            before=_adjacent_day(source, years, day.day, -1),
+            after=_adjacent_day(source, years, day.day, 1),
             buildings=day.buildings if params.get("edificios") else day.buildings[:BUILDINGS_SHOWN],
-            weeks=_adjacent_week_dates(overview),
+            small_calendar=build_small_calendar(source.day.day, overview.term, overview.calendar, years, translate),
             date_name=partial(date_in_words, translate=translate, weekday=True),
-            may_book=not overview.is_closed and bool(bookable_faculties(person, config, history)),
+            may_book=has_requests and not source.is_closed and bool(bookable_faculties(person, config, history)),
             is_operator=operator_principal(person) is not None,
             steps=first_steps(person, history, map_builder, overview.term),
             rules=history.rules(overview.term),
@@ -140,11 +185,11 @@ def build_routes(
     async def redirect_to_day_grid(request: Request) -> Response:
         """Redirect the list of free rooms of earlier releases to the day grid."""
         params = request.query_params
-        overview, day = load_overview_and_day(request, time_zone.now())
+        grid = load_grid(request, time_zone.now())
         hour = _parse_optional_int(params.get("hora", ""))
-        if hour is None or hour not in day.total.free:
+        if hour is None or hour not in grid.day.total.free:
             raise HTTPException(404)
-        return RedirectResponse(free_rooms_url(overview.term, day.day, hour, params.get("edificio")), 303)
+        return RedirectResponse(grid.free_rooms_url(hour, params.get("edificio")), 303)
 
     return [
         PageRoute(PATH, show_start_page, Access.STAFF),
@@ -152,18 +197,14 @@ def build_routes(
     ]
 
 
-def _adjacent_week_dates(overview: Overview) -> list[list[date]]:
-    """Return the dates of the previous, current and next week, or nothing if the term has no dates."""
-    calendar = overview.calendar
-    if calendar is None:
-        return []
-    current_week = calendar.week_of(overview.day.day)
-    starts = [calendar.week_one_start + timedelta(weeks=current_week - 1 + offset) for offset in (-1, 0, 1)]
-    return [_week_from(start) for start in starts]
+def _live_frame(request: Request) -> str | None:
+    """Return the current frame of live updates if the request refreshes an open page."""
+    return get_site_context(request).hub.current_cursor if REFRESH_HEADER in request.headers else None
 
 
-def _week_from(start: date) -> list[date]:
-    return [start + timedelta(days) for days in range(7)]
+def _scarcity(free: int, rooms: int) -> int:
+    """Return the strength of a cell's color, from 0 if most rooms are free to 3 if almost none is."""
+    return sum(free <= share * rooms for share in _SCARCE_SHARES)
 
 
 def _date_title(translate: Translations, day: date) -> str:
@@ -182,9 +223,10 @@ def _current_url_with(request: Request, **changes: object) -> str:
     return f"{PATH}?{query}" if query else PATH
 
 
-def _offset_date_within_term(overview: Overview, day: date, days: int) -> date | None:
-    """Return the date some days later, or None if it is outside the term."""
+def _adjacent_day(overview: Overview, years: Sequence[TermCalendar], day: date, days: int) -> date | None:
+    """Return the date some days later, or None if it is outside the overview's term and the years."""
     if not date.min < day < date.max:
         return None
     other = day + timedelta(days)
-    return other if other == nearest_day(overview.calendar, other) else None
+    has_grid = other == nearest_day(overview.calendar, other) or any(other in year for year in years)
+    return other if has_grid else None

@@ -1,0 +1,37 @@
+"""Internal: the start page's list of today's events."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Sequence
+from typing import Final, NamedTuple
+
+from ops.web.views.schedule_blocks import Block
+from ops.web.views.visible_terms import VisibleTerms
+from projections.rooms.queries.dated_schedule import ScheduledMeeting
+
+EVENTS_SHOWN: Final = 10
+
+
+class EventList(NamedTuple):
+    """The events that are shown, and the number of the others."""
+
+    rows: Sequence[Block]
+    omitted: int
+
+
+def build_event_list(meetings: Sequence[ScheduledMeeting], terms: VisibleTerms, term: str) -> EventList:
+    """Describe today's meetings, which are in order of time. A long list drops those that have ended first."""
+    rooms_by_event = defaultdict[tuple[int, int, int], list[ScheduledMeeting]](list)
+    for meeting in meetings:
+        rooms_by_event[meeting.start, meeting.end, meeting.request].append(meeting)
+    events = list(rooms_by_event.values())
+    minute = 60 * terms.now.hour + terms.now.minute
+    coming = [parts for parts in events if minute < parts[0].end][:EVENTS_SHOWN]
+    ended = [parts for parts in reversed(events) if parts[0].end <= minute]
+
+    rows = []
+    for parts in (*coming, *ended)[:EVENTS_SHOWN]:
+        rows += terms.builder(term).build_course_day_blocks(parts)
+    rows.sort(key=lambda block: (block.start, block.end))
+    return EventList(rows, len(events) - len(rows))

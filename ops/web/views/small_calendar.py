@@ -1,0 +1,45 @@
+"""Internal: the start page's calendar of three weeks, whose dates link to the day grid."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from datetime import date, timedelta
+from typing import NamedTuple
+
+from ops.text.translations import Translations
+from ops.web.views.links import day_url
+from projections.rooms.domain.term_calendar import TermCalendar
+
+
+class SmallCalendar(NamedTuple):
+    """`urls` has those of the `days` that have a schedule."""
+
+    months: str
+    days: Sequence[date]
+    urls: Mapping[date, str]
+
+
+def build_small_calendar(
+    day: date, term: str, calendar: TermCalendar | None, others: Sequence[TermCalendar], translate: Translations
+) -> SmallCalendar | None:
+    """Return the week of `day` and the weeks around it, or None unless `calendar` or one of `others` contains it."""
+    calendars = [calendar, *others] if calendar else others
+    own = next((each for each in calendars if day in each), None)
+    if own is None:
+        return None
+    first = own.week_one_start + timedelta(weeks=own.week_of(day) - 2)
+    days = [first + timedelta(offset) for offset in range(21)]
+    urls = {}
+    for each in days:
+        if calendar is not None and each in calendar:
+            urls[each] = day_url(term, each)
+        elif any(each in other for other in others):
+            urls[each] = day_url("", each)
+    return SmallCalendar(_months_in_words(min(urls), max(urls), translate), days, urls)
+
+
+def _months_in_words(first: date, last: date, translate: Translations) -> str:
+    """Name one or two months with the last one's year: `October 2026`, or `October – November 2026`."""
+    names = dict.fromkeys(translate(f"months.{day.month}") for day in (first, last))
+    text = translate("today.months", months=" – ".join(names), year=str(last.year))
+    return text[0].upper() + text[1:]

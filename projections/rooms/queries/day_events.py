@@ -1,0 +1,29 @@
+"""Internal: query a day's events, which are all meetings except those of weekly classes."""
+
+from __future__ import annotations
+
+from datetime import date
+
+from projections.rooms.domain.requested_dates import is_single_date
+from projections.rooms.history.store import CONFIRMED, RELEASED, RequestHistory
+from projections.rooms.queries.dated_schedule import DatedSchedule, ScheduledMeeting
+from projections.rooms.queries.overview import terms_on
+from projections.rooms.queries.years import is_year
+
+
+def events_on(history: RequestHistory, day: date) -> list[ScheduledMeeting]:
+    """Return the confirmed events of all open terms and years in order of time, with one entry for each room."""
+    terms = terms_on(history, day, None, with_years=True)
+    if not terms:
+        return []
+    numbers = []
+    for name in terms:
+        has_classes = not is_year(history, name)
+        # A released booking keeps the meetings that began before its release.
+        for booking in history.bookings(name, (CONFIRMED, RELEASED)):
+            # A series that a lecturer asked for, such as a reading group, is not a class.
+            if not has_classes or booking.owner or is_single_date(booking.requirements):
+                numbers.append(booking.number)
+    term = history.terms[terms[0]]
+    schedule = DatedSchedule(history, term.name, term.catalog, term.calendar_at(history.seq), day)
+    return [meeting for meeting in schedule.meetings_of_requests(numbers, day) if meeting.change is None]
