@@ -10,6 +10,7 @@ from ops.text.translations import Translations, format_local_date
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.visibility import UNRESTRICTED, Reader
 from projections.rooms.queries.why_not import RoomReason, find_room_reasons
+from projections.rooms.queries.years import first_day_in_name
 
 
 def explain_why_not(
@@ -31,6 +32,8 @@ def explain_why_not(
         for blocker in reason.blockers:
             times = requested_times_in_words(blocker.hours, booking.calendar, translate) or translate("reason.all_week")
             names.append(f"{blocker.display_label} ({times})")
+        if reason.code == "closed_in_term":
+            values["term"] = next(filter(first_day_in_name, names), "")  # pages do not name a year
         if reason.seq is not None:
             step = booking.step_at(reason.seq)
             values |= {

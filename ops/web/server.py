@@ -28,6 +28,7 @@ from ops.cluster.grants.model import ChangeRejected, NoPrimary
 from ops.config.time_zone import is_zone_unknown, zone_name
 from ops.services.errors import Forbidden, InvalidInput, input_error_in_words
 from ops.text.dates import timestamp_in_words
+from ops.text.page_translations import get_page_translations
 from ops.text.term_labels import term_label
 from ops.text.translations import (
     LANGUAGES,
@@ -35,7 +36,6 @@ from ops.text.translations import (
     format_date_and_time,
     format_local_date,
     format_time_of_day,
-    get_translations,
 )
 from ops.web import sessions
 from ops.web.authentication import SignedInUser, UserSessions
@@ -284,7 +284,7 @@ def get_site_context(request: HTTPConnection) -> SiteContext:
 
 def translations_for(request: HTTPConnection) -> Translations:
     """Return the translations for the language that the reader selected, or else the browser's preferred one."""
-    return get_translations(sessions.preferred_language(request))
+    return get_page_translations(sessions.preferred_language(request))
 
 
 def _mount_static_files(path: str, folder: Path) -> Mount:

@@ -8,6 +8,7 @@ from http.client import HTTPConnection
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from urllib.parse import urlencode
+from uuid import uuid4
 
 from ops.chat.bootstrap import ensure_chat_directory
 from ops.config.directory import config_in_force
@@ -104,3 +105,12 @@ def ask(client: Client, room: str, title: str, **fields: str) -> str:
     client.goto(f"/pedir/aula?{urlencode(values | fields)}")
     client.submit()
     return client.url.partition("?")[0]
+
+
+def ask_through_api(site: Site, account: str, room: str, title: str, day: str) -> None:
+    """Leave a pending request for 14:00 in the term or year that contains the day."""
+    api = Api(site.cluster)
+    token = api.token("requester", name=account)
+    body = {"program": title, "room": room, "dates": [f"{day} 14:00-15:00"]}
+    reply = api.call("PUT", f"/faculties/1/requests/{uuid4()}", body, token=token)
+    assert reply.json["status"] == "HELD", reply.json

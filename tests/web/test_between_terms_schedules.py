@@ -289,7 +289,7 @@ def test_my_week_groups_classes_by_term(site, check_look):
     page = linked_requester(site, "ana@example.edu")
     page.goto("/mi-semana")
     lines = page.texts("#bookings :is(h3, li > a)")
-    assert lines == [FALL, "Algebra A", "Algebra A", SPRING, "Algebra A", "Between or across terms", "Talk"]
+    assert lines == [FALL, "Algebra A", "Algebra A", SPRING, "Algebra A", "Between terms", "Talk"]
     check_look(page, "my-week-by-term")
 
 

@@ -56,7 +56,7 @@ def test_operator_opens_the_year_once_and_keeps_what_they_typed(site, check_look
     assert terms_of(site) == ["Fall", "Spring", YEAR]
     assert (page.value("Title"), page.value("Contact")) == ("Talk", "Ana <ana@example.edu>")
     page.submit()
-    assert "Oak is booked" in page.text("main") and f"Calendar for {CALENDAR}" in page.text("main")
+    assert "Oak is booked" in page.text("main") and "Between terms" in page.text("main")
 
     later = open_form(site, "2027-06-15")
     assert not later.buttons(OPEN)

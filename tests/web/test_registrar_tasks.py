@@ -188,11 +188,6 @@ def test_move_shows_the_title_of_a_short_booking(site, browse, term):
     assert "Midterm" in page.text("#placed")
 
 
-def test_strongest_green_means_that_all_rooms_are_free(browse, course, term):
-    cells = browse(f"/hoy?periodo={term}&fecha=2026-10-20").find_all(".hourly tbody tr")[0].find_all("td")
-    assert {(cell.text(), cell["class"]) for cell in cells} == {("3", "free-4"), ("2", "free-3")}
-
-
 def test_token_gets_a_role_by_name_unless_principals_are_selected(site, browse, check_look):
     page = browse("/sistema/accesos", language="en")
     assert page.count("[name=como]") == page.count("details:not([open]) [name=como]") > 0

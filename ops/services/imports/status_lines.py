@@ -54,7 +54,8 @@ def _describe_list(status: ImportStatus, faculty_names: Mapping[int, str], trans
     faculties = [faculty_names.get(each, str(each)) for each in status.faculty_ids]
     if len(faculties) > _NAMED_FACULTIES_MAX:
         faculties = [translate("import_status.faculties", count=len(faculties))]
-    return " · ".join(filter(None, (status.term, ", ".join(faculties), status.list_name)))
+    term = translate("import_status.term", term=status.term)
+    return " · ".join(filter(None, (term, ", ".join(faculties), status.list_name)))
 
 
 def _describe_outcome(status: ImportStatus, translate: Translations) -> str:

@@ -28,8 +28,9 @@ from ops.cluster.sign_in_codes import web_directory
 from ops.text.amendments import summarize_meetings
 from ops.text.dates import booked_times_in_words, dates_in_words
 from ops.text.events import request_event_key
+from ops.text.page_translations import get_page_translations
 from ops.text.timeline import describe_rooms_around_taken_dates
-from ops.text.translations import LANGUAGES, Translations, get_translations
+from ops.text.translations import LANGUAGES, Translations
 from ops.web.chat.program_schedule import format_rooms_with_building
 from ops.web.live.log_follower import LogFollower
 from ops.web.views.room_map import RoomMapBuilder
@@ -137,7 +138,7 @@ class RoomAnnouncer:
         """Fill the translation cache by rebuilding the messages of past events."""
         for term in self._map_builder.terms():
             self._cache_translated_line(
-                {language: get_translations(language)("chat.told.term", term=term) for language in LANGUAGES}
+                {language: get_page_translations(language)("chat.told.term", term=term) for language in LANGUAGES}
             )
         for event in reversed(self._follower.log.events(types=ANNOUNCED_TYPES, limit=REBUILT_MAX)):
             self._build_and_cache_announcements(event)
@@ -146,7 +147,7 @@ class RoomAnnouncer:
     def _build_and_cache_announcements(self, event: LogEvent) -> Mapping[str, str]:
         """Return an event's announcements by chat group in the default language, and cache their translations."""
         by_language = {
-            language: self._announcements_by_group(event, get_translations(language)) for language in LANGUAGES
+            language: self._announcements_by_group(event, get_page_translations(language)) for language in LANGUAGES
         }
         for group in by_language[LANGUAGES[0]]:
             for lines in zip(*(messages[group].split("\n") for messages in by_language.values()), strict=True):

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
 from nodes.config.mail import MailConfig
-from ops.text.translations import get_translations
+from ops.text.page_translations import get_page_translations
 from ops.web.mail.addresses import address_of_person, staff_addresses
 from ops.web.mail.notice_texts import describe_notice, describe_term_dates, loses_room, name_with_title
 from ops.web.mail.relay import Draft
@@ -42,7 +42,7 @@ class _MessageWriter:
     def __init__(self, history: RequestHistory, config: MailConfig, last_seq: int) -> None:
         self._history = history
         self._config = config
-        self._translate = get_translations(config.language)
+        self._translate = get_page_translations(config.language)
         self._now = history.moment(last_seq)
         self._now_us = history.ts_us(last_seq)
 

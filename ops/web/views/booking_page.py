@@ -16,7 +16,6 @@ from ops.text.translations import Translations
 from ops.web.live.log_follower import LogFollower
 from ops.web.server import translations_for
 from ops.web.views.booking_advice import describe_room_problems
-from ops.web.views.booking_term import year_in_words
 from ops.web.views.date_fields import describe_breaks
 from ops.web.views.links import MEETING_PATH, day_url, meeting_url, url_with_query
 from ops.web.views.request_meetings import meeting_rows
@@ -25,7 +24,6 @@ from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, DENIED
 from projections.rooms.queries.cancellations import CancelledMeetings
 from projections.rooms.queries.request_schedules import Schedule, room_ids_of, schedule_of
-from projections.rooms.queries.years import is_year
 
 
 def booking_page_context(request: Request, follower: LogFollower, booking: Booking) -> dict[str, Any]:
@@ -38,12 +36,8 @@ def booking_page_context(request: Request, follower: LogFollower, booking: Booki
     problems = list(describe_room_problems(booking, schedule, booking.term.catalog, translate))
     if booking.is_pending_request:
         problems += describe_breaks(schedule.when.occurrences(), booking.calendar, translate)
-    term_text = booking.term.name
-    if booking.calendar is not None and is_year(follower.history, booking.term.name):
-        term_text = translate("book.year.name", **year_in_words(booking.calendar, translate))
     return {
         "booking": booking,
-        "term_text": term_text,
         "room_ids": room_ids,
         "requirements": booking.requirements,
         "headline": _request_headline(booking, room_ids, schedule, named_meeting, translate),

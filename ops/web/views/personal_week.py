@@ -141,12 +141,6 @@ def _meetings_by_booking(history: RequestHistory, account: str, since: date) -> 
     return meetings
 
 
-def term_heading(history: RequestHistory, booking: Booking, translate: Translations) -> str:
-    """Return the heading under which a booking is listed. A year's name would mean nothing to a lecturer."""
-    term = booking.term.name
-    return translate("my_week.outside_terms") if is_year(history, term) else term
-
-
 def _term_sort_key(history: RequestHistory, booking: Booking) -> tuple[bool, date, str]:
     """Sort terms by their first day, and years last."""
     term = booking.term.name

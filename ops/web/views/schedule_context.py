@@ -11,6 +11,7 @@ from starlette.requests import Request
 
 from ops.config import time_zone
 from ops.text.dates import date_in_words
+from ops.text.term_labels import term_label
 from ops.web.server import translations_for
 from ops.web.views.booking_limits import BookingLimits
 from ops.web.views.links import url_with_query
@@ -100,15 +101,15 @@ class ScheduleContext(NamedTuple):
         translate, term, calendar = self.builder.translate, self.term, self.calendar
         if calendar is None:
             return translate("schedule.undated", term=term)
+        if self.terms.builder(term).is_year:
+            return f"{term_label(term, translate, with_dates=True)}."
         first = f"{date_in_words(calendar.first, translate)} ({calendar.first.year})"
         last = f"{date_in_words(calendar.last, translate)} ({calendar.last.year})"
-        if self.terms.builder(term).is_year:
-            return translate("schedule.year", first=first, last=last)
         day = next((day for day in days if day in calendar), None)
         if day is not None:
             return translate("today.term.week", term=term, week=calendar.week_of(day), weeks=calendar.week_count)
         dates = translate("schedule.outside", term=term, first=first, last=last)
-        return f"{translate('schedule.between_terms')}. {dates}" if self.builder.is_year else dates
+        return f"{translate('between_terms.label')}. {dates}" if self.builder.is_year else dates
 
 
 def schedule_context(

@@ -39,7 +39,14 @@ def build_small_calendar(
 
 
 def _months_in_words(first: date, last: date, translate: Translations) -> str:
-    """Name one or two months with the last one's year: `October 2026`, or `October – November 2026`."""
-    names = dict.fromkeys(translate(f"months.{day.month}") for day in (first, last))
-    text = translate("today.months", months=" – ".join(names), year=str(last.year))
+    """Name one or two months: `October 2026`, `October – November 2026` or `December 2026 – January 2027`."""
+    text = _month_with_year(last, translate)
+    if first.year != last.year:
+        text = f"{_month_with_year(first, translate)} – {text}"
+    elif first.month != last.month:
+        text = f"{translate(f'months.{first.month}')} – {text}"
     return text[0].upper() + text[1:]
+
+
+def _month_with_year(day: date, translate: Translations) -> str:
+    return translate("today.month", month=translate(f"months.{day.month}"), year=str(day.year))

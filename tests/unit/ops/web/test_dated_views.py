@@ -97,7 +97,7 @@ def test_date_queries_use_the_terms_that_contain_the_date(campus, site, set_cloc
     assert [name for name, _ in site.classes("A1", "2027-04-05")] == ["algebra", "botany"]
     assert site.free("free_at=2027-04-05 10:00-11:00") == (TERM, ["A2", "A3"])
     assert site.free("free_at=May 3 10-11") == ("summer", ["A2", "A3"])
-    assert "<option selected>summer" in site.get("/aulas?cuando=May 3 10-11")
+    assert '<option value="summer" selected>' in site.get("/aulas?cuando=May 3 10-11")
     assert "periodo=summer&amp;fecha=2027-05-03" in site.get("/hoy?fecha=2027-05-03")
     set_clock("2027-04-09 12:00")
     assert site.api("/day?room=A1")["next"]["term"] == "summer"

@@ -17,6 +17,7 @@ from ops.config.time_zone import today
 from ops.services.calendars.calendar_sections import select_feed_sections
 from ops.text.dates import date_in_words, date_range_in_words
 from ops.text.meeting_times import time_range_in_words
+from ops.text.term_labels import term_label
 from ops.web.actions.page_action import PageAction
 from ops.web.authentication import SignedInUser
 from ops.web.forms import read_form
@@ -29,7 +30,7 @@ from ops.web.views.downloads import attachment_response
 from ops.web.views.feed_cache import MEDIA_TYPE
 from ops.web.views.own_bookings import state_key, summarize_request
 from ops.web.views.paging import select_page
-from ops.web.views.personal_week import PersonalWeek, term_heading
+from ops.web.views.personal_week import PersonalWeek
 from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.directory.grants import PERSON
 from projections.rooms.history.booking import Booking
@@ -62,7 +63,7 @@ def build_routes(history: RequestHistory) -> Sequence[PageRoute]:
         monday = day - timedelta(day.weekday())
         week = PersonalWeek(history, _require_account(request), monday, translate)
         page = select_page(week.bookings, params.get("pagina", ""), PAGE_ROWS)
-        by_term = groupby(page.rows, partial(term_heading, history, translate=translate))
+        by_term = groupby(page.rows, lambda booking: term_label(booking.term.name, translate))
         return render_template(
             request,
             "rooms/my_week.html",

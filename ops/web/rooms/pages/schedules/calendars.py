@@ -27,6 +27,7 @@ from ops.services.calendars.calendar_sections import (
     select_sections,
     terms_shown_in_feeds,
 )
+from ops.text.term_labels import term_label
 from ops.web.actions.commands import operator_principal
 from ops.web.actions.page_action import PageAction
 from ops.web.actions.revocations import revoke_grants
@@ -53,10 +54,7 @@ class _Selection(NamedTuple):
     term: str
     names: dict[str, str]
     sections: TermSections
-
-    @property
-    def title(self) -> str:
-        return " ".join((*self.names.values(), self.term))
+    title: str
 
     @property
     def query(self) -> dict[str, str]:
@@ -93,7 +91,8 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, university:
             is_joined_room = kind == ROOM and bool(map_builder.parts_of(room_map.term, name))
             if not (sections.sections or is_joined_room or name in known_names.get(kind, ())):
                 raise HTTPException(404, translations_for(request)("week.none_such", name=name))
-        return _Selection(room_map.term, names, sections)
+        title = " ".join((*names.values(), term_label(room_map.term, translations_for(request))))
+        return _Selection(room_map.term, names, sections, title)
 
     def render_page(request: Request, selection: _Selection, status: int = 200, **values: Any) -> Response:
         is_operator = operator_principal(current_user(request)) is not None

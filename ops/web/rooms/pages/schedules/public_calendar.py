@@ -16,6 +16,7 @@ from ops.services.calendars.calendar_events import CalendarEvent
 from ops.services.calendars.calendar_sections import PROGRAM, ROOM, SECTION, terms_shown_in_feeds
 from ops.services.calendars.class_bookings import was_ever_published
 from ops.services.calendars.public_events import select_public_events
+from ops.text.term_labels import term_label
 from ops.web.conditional_requests import matches_etag, revalidation_headers
 from ops.web.server import get_site_context, translations_for
 from ops.web.views import links
@@ -69,7 +70,7 @@ def render_calendar_file(
     if not any(part.is_known for part in parts):
         raise HTTPException(404, translations_for(request)("week.none_such", name=", ".join(names)))
 
-    suffix = f" {chosen_term}" if chosen_term else ""
+    suffix = f" {term_label(chosen_term, translations_for(request))}" if chosen_term else ""
     title = calendar_title(get_site_context(request).university, ", ".join(names) + suffix)
     digest = sha256(repr((zone_name(), title, [part.digest for part in parts])).encode()).hexdigest()
     headers = revalidation_headers(f'"{digest[:32]}"')
