@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from datetime import date, timedelta
+from functools import lru_cache
 from typing import Final
 
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, parse_date
@@ -20,6 +21,7 @@ def last_day_of_year(first: date) -> date:
     return first + YEAR_LENGTH - timedelta(days=1)
 
 
+@lru_cache(maxsize=256)  # pages ask several times about every term
 def first_day_in_name(name: str) -> date | None:
     """Return the date in a name of the reserved form `Year YYYY-MM-DD`, or None for any other name."""
     if not name.startswith(_PREFIX):

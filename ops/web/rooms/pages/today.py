@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from datetime import date, datetime, timedelta
-from functools import partial
+from functools import lru_cache, partial
 from pathlib import Path
 from typing import Final, NamedTuple
 from urllib.parse import urlencode
@@ -19,7 +19,7 @@ from ops.services.imports.status_lines import list_import_lines
 from ops.services.terms.name_conflicts import room_name_warnings
 from ops.text.dates import date_in_words
 from ops.text.today import term_position_in_words
-from ops.text.translations import Translations
+from ops.text.translations import LANGUAGES, Translations
 from ops.web.actions.commands import operator_principal
 from ops.web.live.log_follower import LogFollower
 from ops.web.live.overviews import OverviewCache
@@ -76,6 +76,11 @@ def build_routes(
     """Return the routes of the start page."""
     history = follower.history
     cache = OverviewCache(follower.history, config)
+
+    @lru_cache(len(LANGUAGES))
+    def load_name_warnings(translate: Translations, _seq: int) -> list[str]:
+        """Compare every two open terms only once after an event, because old terms and years stay open."""
+        return room_name_warnings(history, translate)
 
     def load_overview(request: Request, term: str, now: datetime) -> Overview:
         quarter = now.hour * 60 + now.minute // 15 * 15  # an exact time would defeat the cache
@@ -174,7 +179,7 @@ def build_routes(
             is_operator=operator_principal(person) is not None,
             steps=first_steps(person, history, map_builder, overview.term),
             rules=history.rules(overview.term),
-            name_warnings=room_name_warnings(history, translate) if operator_principal(person) else (),
+            name_warnings=load_name_warnings(translate, history.seq) if operator_principal(person) else (),
             **pending_requests_context(request, history, answer_results),
             **room_batch_context(request, history, overviews),
             tour_links=tour_links(directory, person, overview),

@@ -50,6 +50,11 @@ def test_every_room_state_is_translated(language: str, table: str) -> None:
     assert get_translations(language).table(table).keys() >= set(STATES)
 
 
+def test_every_variant_for_years_replaces_an_existing_text() -> None:
+    translate = get_translations("en")
+    assert dict(fields(translate.table("year_variants"))).keys() <= dict(fields(translate._tables)).keys()
+
+
 def test_spanish_pages_have_one_word_for_a_room() -> None:
     texts = resources.files("ops").joinpath("data/web.es.toml").read_text(encoding="utf-8")
     assert re.findall(r"\bsal(?:ón|ones)\b", texts, re.IGNORECASE) == []

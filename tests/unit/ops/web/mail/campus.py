@@ -50,9 +50,9 @@ class Campus(Office):
         answer = self.do(command)
         assert len(self.batches) > count, answer
 
-    def ask(self, title="Thesis defense", name="Ana", room="Ceiba", day="2026-10-14", **values):
+    def ask(self, title="Thesis defense", name="Ana", room="Ceiba", day="2026-10-14", term=TERM, **values):
         requirements = Requirements(dates=((day, 600, 720),), **values)
-        request = Reserve(title, 1, "Science", 0, title, TERM, 1, 0, fit=requirements, planned=room, by_name=True)
+        request = Reserve(title, 1, "Science", 0, title, term, 1, 0, fit=requirements, planned=room, by_name=True)
         self.run(request._replace(attribution=Attribution(name, PROXY, role="requester")))
 
     def answer(self, accept=True, by=LUIS, reason=""):

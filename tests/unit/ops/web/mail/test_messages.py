@@ -15,10 +15,13 @@ from projections.rooms.commands import (
     Change,
     CloseTerm,
     CorrectPlacements,
+    OpenTerm,
     Release,
     SetTermDates,
+    SetTermRules,
 )
 from projections.rooms.domain.attribution import PROXY, Attribution
+from projections.rooms.domain.catalog import Room
 from projections.rooms.history.store import RequestHistory
 from tests.unit.ops.web.mail.campus import ANA, CONFIG, FACULTY, LUIS, OLGA, OPERATOR, TERM, Campus, lines_of
 
@@ -28,6 +31,16 @@ CONTACT = "If this is a problem, contact Science."
 @pytest.fixture
 def campus():
     return Campus()
+
+
+def test_message_about_a_booking_between_terms_does_not_name_its_year(campus):
+    year = "Year 2026-08-31"
+    campus.run(OpenTerm("open year", year, (Room("Ceiba", "classroom", "Main", 40),), OPERATOR))
+    campus.run(SetTermDates("year dates", year, OPERATOR, "2026-08-31", "2027-08-29"))
+    campus.run(SetTermRules("year rules", year, OPERATOR, "everyone"))
+    campus.ask(day="2027-01-12", term=year)
+    [request] = campus.mail().values()
+    assert lines_of(request)[:2] == ["Thesis defense", "When: January 12, 10:00–12:00"]
 
 
 def test_request_approval_and_closure_reach_the_right_people(campus):
