@@ -19,12 +19,14 @@ from ops.services.terms.date_changes import DateChange, plan_dates
 from ops.services.terms.date_preview import has_bookings
 from ops.services.terms.name_conflicts import TwoRoomNames
 from ops.services.terms.opening import TermRoomList, plan_opening
+from ops.services.terms.room_changes import apply_room_changes, find_changes_since
 from ops.services.terms.room_names import NameConflict, RoomNames, rooms_by_name
 from ops.services.terms.term_dates import find_term_calendar
-from ops.services.terms.term_rules import copied_rules, plan_rules
+from ops.services.terms.term_rules import copied_rules, plan_rules, rules_for_year
 from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.domain.catalog import Catalog, CatalogInvalid, Room
 from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.domain.term_rules import OPERATORS, TermRules
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.term_order import dated_terms
 from projections.rooms.queries.years import YEAR_LENGTH, is_year, last_day_of_year, open_years, year_name
@@ -117,8 +119,13 @@ def _is_name_available(history: RequestHistory, name: str) -> bool:
     return term is None or (term.closed_seq is None and is_year(history, name))
 
 
+def latest_year_rules(history: RequestHistory) -> TermRules | None:
+    """Return the rules of the latest open year, which are the rules between terms."""
+    return next(filter(None, map(history.rules, reversed(open_years(history)))), None)
+
+
 def plan_year_opening(
-    history: RequestHistory, config: ClusterConfig, actor: Actor, year: Year
+    history: RequestHistory, config: ClusterConfig, actor: Actor, year: Year, rules: TermRules | None = None
 ) -> list[CommandPlan[OpeningRequest]]:
     """Return the commands that open a year, to be sent in order. Raises InvalidInput or Forbidden.
 
@@ -127,22 +134,41 @@ def plan_year_opening(
     if year.is_open:
         return []
     role = actor.operator_role()
-    if history.directory.format_level < POSITIONS_LEVEL:  # only then can a term for operators be published
-        raise InvalidInput("", "years.not_activated", kind=REFUSED)
-    terms = dated_terms(history, config.current_term)
-    overlapping = [name for name, calendar in terms.items() if calendar.overlaps(year.calendar)]
-    catalog = _rooms_for_year(history, year, overlapping)
-    rules = copied_rules(history, year.source, catalog)
+    catalog = rooms_of_new_year(history, config, year)
+    rules = rules_for_year(rules or _rules_to_copy(history, year, catalog), catalog)
     dates = DateChange(str(year.calendar.first), str(year.calendar.last))
     return [
         CommandPlan(OpenRequest(str(uuid4()), year.name, tuple(catalog.current_rooms)), role),
-        plan_rules(actor, year.name, rules._asdict(), "published"),
+        plan_rules(actor, year.name, rules._asdict()),
         plan_dates(actor, year.name, dates),
     ]
 
 
+def rooms_of_new_year(history: RequestHistory, config: ClusterConfig, year: Year) -> Catalog:
+    """Return the rooms with which a year would be opened. Raises InvalidInput if it cannot be opened."""
+    if history.directory.format_level < POSITIONS_LEVEL:  # only then can a term for operators be published
+        raise InvalidInput("", "years.not_activated", kind=REFUSED)
+    terms = dated_terms(history, config.current_term)
+    overlapping = [name for name, calendar in terms.items() if calendar.overlaps(year.calendar)]
+    return _rooms_for_year(history, year, overlapping)
+
+
+def _rules_to_copy(history: RequestHistory, year: Year, catalog: Catalog) -> TermRules:
+    """Return the latest year's rules once an operator has opened it to others. A term's status is never copied."""
+    latest_rules = latest_year_rules(history)
+    if latest_rules is not None and latest_rules.open_to != OPERATORS:
+        return latest_rules
+    return copied_rules(history, year.source, catalog)._replace(open_to=OPERATORS)
+
+
 def _rooms_for_year(history: RequestHistory, year: Year, overlapping: Sequence[str]) -> Catalog:
     """Return the rooms of a new year. Raises TwoRoomNames if two of its terms name a room differently."""
+    catalog = _merge_rooms_of_terms(history, year, overlapping)
+    # The source is usually the running term, which does not get the changes that are made for later terms.
+    return apply_room_changes(catalog, find_changes_since(history, year.source))
+
+
+def _merge_rooms_of_terms(history: RequestHistory, year: Year, overlapping: Sequence[str]) -> Catalog:
     names = RoomNames.of(history)
     # The year can have only one of the names, even if the two terms do not overlap each other.
     for term, other in combinations(map(names.terms.__getitem__, overlapping), 2):
@@ -159,11 +185,21 @@ def _rooms_for_year(history: RequestHistory, year: Year, overlapping: Sequence[s
 
 def plan_year_additions(history: RequestHistory, actor: Actor, name: str) -> list[CommandPlan[OpenRequest]]:
     """Return the commands that add a term's rooms to each year that overlaps it and lacks some of them."""
-    names = RoomNames.of(history)
-    term = names.terms.get(name)
-    if term is None or term.is_year or term.catalog.is_sample:
+    if name not in history.terms:
         return []
-    plans = []
+    additions = find_year_additions(history, TermRoomList(name, history.terms[name].catalog))
+    return [plan_opening(actor, rooms, may_release=False) for rooms in additions]
+
+
+def find_year_additions(history: RequestHistory, rooms: TermRoomList) -> list[TermRoomList]:
+    """Return the new lists of the years that overlap an open term, once that term has these rooms."""
+    names = RoomNames.of(history)
+    term = names.terms.get(rooms.term)
+    if term is None or term.is_year or rooms.catalog.is_sample:
+        return []
+    term = term._replace(catalog=rooms.catalog)
+    names = names.with_terms(term)
+    additions = []
     for year in names.overlapping(term):
         if not year.is_year:
             continue
@@ -177,8 +213,8 @@ def plan_year_additions(history: RequestHistory, actor: Actor, name: str) -> lis
         except CatalogInvalid:  # the year has no space for more rooms, which must not block the term
             continue
         if rooms_by_name(catalog).keys() != rooms_by_name(year.catalog).keys():
-            plans.append(plan_opening(actor, TermRoomList(year.name, catalog), may_release=False))
-    return plans
+            additions.append(TermRoomList(year.name, catalog))
+    return additions
 
 
 def merge_room_lists(catalogs: Iterable[Catalog], names: RoomNames) -> Catalog:

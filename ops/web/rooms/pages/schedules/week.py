@@ -35,6 +35,7 @@ from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
 from ops.text.translations import format_local_date as day_of
 from ops.web.actions.commands import allowed_corrections, operator_principal
+from ops.web.actions.room_edit_link import offered_edit_url
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.schedules.dated_week import render_week_page
 from ops.web.rooms.pages.schedules.day import render_day_page, signed_in_audience
@@ -183,6 +184,7 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
             buildings=buildings,
             is_program=kind == PROGRAM,
             corrections=corrections,
+            edit_url=offered_edit_url(request, history, room_map.term, cells[0].room.id) if kind == ROOM else "",
             **common_values,
         )
 
