@@ -114,7 +114,7 @@ def test_all_terms_follows_the_overlap_through_a_year(registrar):
     registrar.book(spring, "Ethics")
     new_rooms = ["Curie", "Elm", "Curie+Elm"]
     refused = registrar.send_rooms(fall, new_rooms, "--renamed", "Oak=Curie")
-    assert (refused.returncode, "--all-terms" in refused.stderr, "calendar" in refused.stderr) == (1, True, True)
+    assert (refused.returncode, "--all-terms" in refused.stderr, "between terms" in refused.stderr) == (1, True, True)
     assert registrar.rooms(fall) == rooms
 
     result = registrar.send_rooms(fall, new_rooms, "--renamed", "Oak=Curie", "--all-terms")
