@@ -48,7 +48,7 @@ def test_only_a_valid_booking_opens_its_year(site, check_look):
 
     page.fill("Title", "Talk")
     page.submit()
-    assert "Oak is booked" in page.text("main")
+    assert "Oak is booked" in page.text("main") and "Between terms" in page.text("main")
     assert terms_of(site) == ["Fall", "Spring", YEAR]
 
     later = open_form(site, "2027-06-15")
