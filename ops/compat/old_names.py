@@ -148,7 +148,8 @@ RENAMED: Final[dict[str, dict[str, str]]] = {
     "ops.web.rooms.pages.administration.system_status": {"Row": "ProcessRow"},
     "ops.web.rooms.pages.administration.terms": {
         "List": "ops.web.rooms.pages.administration.pending_lists:CatalogUpload",
-        "Term": "TermRow",
+        "Term": "ops.web.rooms.pages.administration.term_rows:TermRow",
+        "TermRow": "ops.web.rooms.pages.administration.term_rows:TermRow",
     },
     "ops.web.rooms.pages.schedules.week": {"Sheet": "WeekTimetable"},
     "ops.web.views.room_map": {

@@ -8,7 +8,7 @@ from functools import cache
 
 from ops.message_catalog import load_catalog
 from ops.text.translations import Translations
-from projections.rooms.queries.years import first_day_in_name
+from projections.rooms.domain.years import first_day_in_name
 
 
 class _PageTranslations(Translations):

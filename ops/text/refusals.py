@@ -20,7 +20,7 @@ from projections.rooms.decisions.blocking_requests import HeldRoom
 from projections.rooms.domain import term_rules
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges, restrict_to_weeks
 from projections.rooms.domain.term_calendar import parse_date
-from projections.rooms.queries.years import first_day_in_name
+from projections.rooms.domain.years import first_day_in_name
 
 ENGLISH: Final = "en"
 _OWNER: Final = "it (?:belongs to|is held for) (?P<program>.+?)"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from ops.text.dates import date_with_year_in_words
 from ops.text.translations import Translations
-from projections.rooms.queries.years import first_day_in_name, last_day_of_year
+from projections.rooms.domain.years import first_day_in_name, last_day_of_year
 
 
 def term_label(name: str, translate: Translations, *, with_dates: bool = False) -> str:

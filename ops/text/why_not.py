@@ -7,10 +7,10 @@ from ops.text.dates import requested_times_in_words
 from ops.text.reasons import translated_reason
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations, format_local_date
+from projections.rooms.domain.years import first_day_in_name
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.visibility import UNRESTRICTED, Reader
 from projections.rooms.queries.why_not import RoomReason, find_room_reasons
-from projections.rooms.queries.years import first_day_in_name
 
 
 def explain_why_not(

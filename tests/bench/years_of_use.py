@@ -22,8 +22,8 @@ from ops.lab.scratch_directory import find_free_base_port
 from projections.rooms.commands import CloseTerm, Command, Reserve, SetTermDates
 from projections.rooms.domain.meeting_times import parse_meeting_times, week_mask
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.years import YEAR_LENGTH, last_day_of_year, year_name
 from projections.rooms.events import OPERATOR_ACTOR
-from projections.rooms.queries.years import YEAR_LENGTH, last_day_of_year, year_name
 from tests.bench.busy_pages import WITHIN_S, Browser, events_read
 from tests.bench.checkouts import Checkout
 from tests.bench.fill import write_logs

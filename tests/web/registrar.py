@@ -6,7 +6,7 @@ from itertools import count
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.principals import OPERATOR
 from ops.log.local_log import LocalLog
-from projections.rooms.queries.years import last_day_of_year, year_name
+from projections.rooms.domain.years import last_day_of_year, year_name
 from tests.process.running_cluster import aulario
 from tests.web.client import Upload
 

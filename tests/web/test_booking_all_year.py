@@ -40,13 +40,13 @@ def book(site, day, **fields):
 
 
 def test_only_a_valid_booking_opens_its_year(site, check_look):
-    page = open_form(site, "2027-01-06", titulo="")
+    page = open_form(site, "2027-01-06", aula="")
     assert page.text("#count") == "3 suitable rooms are free." and "calendar" not in page.text("main")
     page.press_enter("Title")
     assert terms_of(site) == ["Fall", "Spring"]
     check_look(site.browse(page.url), "book-between-terms")
 
-    page.fill("Title", "Talk")
+    page.check("[name=aula][value=Oak]")
     page.submit()
     assert "Oak is booked" in page.text("main") and "Between terms" in page.text("main")
     assert terms_of(site) == ["Fall", "Spring", YEAR]

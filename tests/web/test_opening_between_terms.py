@@ -170,3 +170,12 @@ def test_make_up_class_between_terms_is_in_its_class_s_week(site):
     lecturer.goto(form_url("2027-01-12", titulo="Algebra"))
     lecturer.submit()
     assert "18:00" in site.browse("/aulas/semana?grupo=Algebra&fecha=2027-01-12", language="en").text("main")
+
+
+def test_terms_that_ended_over_a_year_ago_are_behind_a_link(site):
+    add_term(site, "Old", "2025-01-20", "2025-05-09")
+    add_term(site, "Last", "2025-09-01", "2025-12-19")
+    page = site.browse("/periodos", language="en")
+    assert page.texts("#terms td:first-child a") == ["Last", "Spring", "Fall", "Between terms"]
+    page.click("Show earlier terms")
+    assert "Old" in page.texts("#terms td:first-child a") and not page.links("Show earlier terms")

@@ -17,7 +17,7 @@ from ops.services.terms.years import Year, merge_room_lists, plan_year_opening
 from ops.text.translations import get_translations
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.queries.years import last_day_of_year
+from projections.rooms.domain.years import last_day_of_year
 from tests.process.running_cluster import aulario
 from tests.web.registrar import FALL, OCTOBER, SPRING, Registrar
 

@@ -20,9 +20,10 @@ from ops.services.terms.term_dates import find_term_calendar
 from ops.services.terms.years import Year, years_for
 from projections.rooms.domain.requirements import DatedSpan
 from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.domain.years import YEAR_LENGTH
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.term_order import term_containing
-from projections.rooms.queries.years import YEAR_LENGTH, open_years
+from projections.rooms.queries.years import open_years
 
 
 class DatedBooking(Protocol):

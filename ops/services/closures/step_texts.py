@@ -13,7 +13,7 @@ from ops.text.translations import Translations
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.queries.years import first_day_in_name
+from projections.rooms.domain.years import first_day_in_name
 
 
 def step_in_words(step: OpeningStep | CorrectionStep, translate: Translations) -> str:

@@ -19,9 +19,10 @@ from ops.text.translations import Translations
 from projections.rooms.decisions.term_admission import similar_term_reason
 from projections.rooms.directory.events import CurrentTermChosen
 from projections.rooms.domain.name_matching import find_similar_term
+from projections.rooms.domain.years import first_day_in_name
 from projections.rooms.history.store import CONFIRMED, RequestHistory
 from projections.rooms.queries.placements import PlacementQuery
-from projections.rooms.queries.years import first_day_in_name, is_year, open_years
+from projections.rooms.queries.years import is_year, open_years
 
 
 class ClosingEffects(NamedTuple):

@@ -18,13 +18,14 @@ from projections.rooms.domain.headcount import unseated_people
 from projections.rooms.domain.name_matching import find_similar_term
 from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.years import first_day_in_name
 from projections.rooms.history.store import RELEASED, RequestHistory
 from projections.rooms.policies.best_fit import rooms_suitable_for
 from projections.rooms.queries.catalog_preview import CatalogPreview, preview_catalog, requests_losing_rooms
 from projections.rooms.queries.event_log import EventLogReader
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.requests import RequestLifecycle, RequestQuery
-from projections.rooms.queries.years import first_day_in_name, is_year
+from projections.rooms.queries.years import is_year
 
 
 class TermRoomList(NamedTuple):

@@ -27,9 +27,10 @@ from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.domain.catalog import Catalog, CatalogInvalid, Room
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.term_rules import OPERATORS, TermRules
+from projections.rooms.domain.years import YEAR_LENGTH, last_day_of_year, year_name
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.term_order import dated_terms
-from projections.rooms.queries.years import YEAR_LENGTH, is_year, last_day_of_year, open_years, year_name
+from projections.rooms.queries.years import is_year, open_years
 
 YEARS_AHEAD_MAX: Final = 5
 """A later date is more likely a typing error than a plan."""

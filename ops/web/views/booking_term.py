@@ -182,11 +182,3 @@ class FormTermChooser:
     def _contains(self, term: str, first: date, last: date) -> bool:
         calendar = self._map_builder.calendar(term)
         return calendar is not None and first in calendar and last in calendar
-
-
-def year_in_words(year: TermCalendar, translate: Translations) -> dict[str, str]:
-    """Return the values of the sentences that name a year's first and last day."""
-    return {
-        "first": date_with_year_in_words(year.first, translate),
-        "last": date_with_year_in_words(year.last, translate),
-    }

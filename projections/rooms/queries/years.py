@@ -5,11 +5,7 @@ from __future__ import annotations
 from datetime import date
 
 from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.domain.years import YEAR_LENGTH as YEAR_LENGTH
-from projections.rooms.domain.years import Gap, describes_year, find_gaps
-from projections.rooms.domain.years import first_day_in_name as first_day_in_name
-from projections.rooms.domain.years import last_day_of_year as last_day_of_year
-from projections.rooms.domain.years import year_name as year_name
+from projections.rooms.domain.years import Gap, describes_year, find_gaps, first_day_in_name
 from projections.rooms.history.store import RequestHistory
 
 

@@ -32,7 +32,7 @@ from ops.services.terms.lifecycle import describe_year_losses, plan_closing, pre
 from ops.text.formatting import format_count, printable_text
 from ops.text.output_formats import JSON, TABLE
 from ops.text.translations import get_translations
-from projections.rooms.queries.years import first_day_in_name
+from projections.rooms.domain.years import first_day_in_name
 
 
 @click.command()

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from functools import partial
-from typing import Final, NamedTuple
+from functools import lru_cache, partial
+from typing import Final
 from uuid import uuid4
 
 from starlette.exceptions import HTTPException
@@ -23,6 +23,7 @@ from ops.services.terms.name_conflicts import room_name_warnings
 from ops.services.terms.term_rules import status_of
 from ops.services.terms.term_warnings import term_warnings
 from ops.text.dates import date_range_in_words
+from ops.text.translations import LANGUAGES, Translations
 from ops.web.actions.commands import CommandSender, operator_principal
 from ops.web.actions.import_archive import FileStore
 from ops.web.actions.page_action import PageAction
@@ -32,7 +33,7 @@ from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.administration import room_list_upload
 from ops.web.rooms.pages.administration.import_list import import_rows_by_term
 from ops.web.rooms.pages.administration.pending_lists import PendingLists
-from ops.web.rooms.pages.administration.term_rows import between_terms_row
+from ops.web.rooms.pages.administration.term_rows import between_terms_row, is_recent, term_row
 from ops.web.rooms.pages.uploads.file_downloads import downloadable_files
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
@@ -42,23 +43,10 @@ from ops.web.views.localization import (
 )
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.commands import ACCEPTED
-from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.queries.import_index import ImportIndex
-from projections.rooms.queries.room_status import CLOSED, SHARED, STATES, TAKEN
 from projections.rooms.queries.years import is_year
 
 PATH: Final = "/periodos"
-
-
-class TermRow(NamedTuple):
-    """A row in the list of terms. Closed rooms are not counted, and rooms shared by the hour count as taken."""
-
-    name: str
-    rooms: int
-    taken_rooms: int
-    state: str
-    calendar: TermCalendar | None
-    has_meeting_times: bool = False
 
 
 def build_routes(
@@ -72,24 +60,33 @@ def build_routes(
     """Return the routes of the term pages."""
     import_index = ImportIndex(follower.history)
 
+    @lru_cache(len(LANGUAGES))
+    def load_name_warnings(translate: Translations, _seq: int) -> list[str]:
+        return room_name_warnings(follower.history, translate)
+
     async def show_terms_page(request: Request, status: int = 200, **extra_context: object) -> Response:
         linked_term = request.query_params.get("periodo") or map_builder.preselected_term
         context = {"error": None, "columns": None, "sheets": (), "typed": linked_term} | extra_context
         person = current_user(request)
         files = await downloadable_files(request, store)
-        # Closed terms accumulate for years, so their imports are listed only on request.
-        closed_terms = {name for name, term in follower.history.terms.items() if term.closed_seq is not None}
-        collapsed_terms = closed_terms - {request.query_params.get("importaciones", "")}
+        history = follower.history
+        chosen_imports = request.query_params.get("importaciones", "")
+        all_names = list(reversed(map_builder.terms()))
+        names = all_names
+        if "anteriores" not in request.query_params:
+            names = [name for name in all_names if name == chosen_imports or is_recent(name, map_builder)]
+        # Terms accumulate for years, so the imports of closed and earlier ones are listed only on request.
+        expanded_terms = {name for name in names if name in history.terms and history.terms[name].closed_seq is None}
+        collapsed_terms = history.terms.keys() - expanded_terms - {chosen_imports}
         context["imports"] = import_rows_by_term(
-            follower.history, import_index, files, person, translations_for(request), collapsed_terms=collapsed_terms
+            history, import_index, files, person, translations_for(request), collapsed_terms=collapsed_terms
         )
         context["may_import"] = person is not None and may_request_rooms(person)
         warnings: list[str] = []
-        for name in follower.history.terms:
-            warnings += term_warnings(follower.history, name, translations_for(request))
-        warnings += room_name_warnings(follower.history, translations_for(request))
-        names = list(reversed(map_builder.terms()))
-        term_rows = [_term_row(name, follower, map_builder) for name in names if not is_year(follower.history, name)]
+        for name in names:
+            warnings += term_warnings(history, name, translations_for(request))
+        warnings += load_name_warnings(translations_for(request), history.seq)
+        term_rows = [term_row(name, follower, map_builder) for name in names if not is_year(history, name)]
         choices = [row.name for row in term_rows if row.state != "closed"]
         return render_template(
             request,
@@ -97,6 +94,7 @@ def build_routes(
             status,
             terms=term_rows,
             term_names=names,
+            has_earlier_terms=len(names) < len(all_names),
             between_terms=between_terms_row(follower.history),
             warnings=warnings,
             date_range=partial(date_range_in_words, translate=translations_for(request)),
@@ -112,7 +110,7 @@ def build_routes(
 
     async def show_close_term_form(request: Request) -> Response:
         name = request.query_params.get("periodo", "")
-        term = _term_row(name, follower, map_builder) if name in follower.history.terms else None
+        term = term_row(name, follower, map_builder, counts_past_use=True) if name in follower.history.terms else None
         if term is None:
             raise HTTPException(404, translations_for(request)("rooms.no_term", term=name))
         return render_template(
@@ -163,21 +161,3 @@ def build_routes(
         PageRoute(f"{PATH}/cerrar", show_close_term_form, Access.STAFF),
         PageRoute(f"{PATH}/cerrar", close_term, Access.OPERATORS, methods=["POST"]),
     ]
-
-
-def _term_row(term_name: str, follower: LogFollower, map_builder: RoomMapBuilder) -> TermRow:
-    term_history = follower.history.terms.get(term_name)
-    counts = map_builder.get_room_map(term_name).count_by_state()
-    state = "not_begun"
-    if term_history is not None:
-        state = "open" if term_history.closed_seq is None else "closed"
-    has_meeting_times = map_builder.grid_extent(term_name) is not None
-    total = sum(counts[room_state] for room_state in STATES if room_state != CLOSED)
-    return TermRow(
-        term_name,
-        total,
-        counts[TAKEN] + counts[SHARED],
-        state,
-        map_builder.calendar(term_name),
-        has_meeting_times,
-    )

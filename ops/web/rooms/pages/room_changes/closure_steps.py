@@ -49,7 +49,7 @@ from ops.web.views.localization import redirect_with_refusal
 from projections.rooms.commands import UNAVAILABLE, Result
 from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.periods import union
-from projections.rooms.queries.years import first_day_in_name
+from projections.rooms.domain.years import first_day_in_name
 
 STEPS_PATH: Final = f"{PATH}/pasos"
 

@@ -8,22 +8,23 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.wire.schema import Res
 from ops.config.time_zone import today
 from ops.services.errors import InvalidInput
 from ops.services.imports.other_term import OtherTerm, find_other_term, is_year_closed_to
 from ops.services.plans import Actor
+from ops.services.terms.between_terms import YearSteps
 from ops.services.terms.years import Year, plan_year_opening
 from ops.text.outside_dates import outside_dates_in_words
 from ops.text.translations import Translations
 from ops.web.actions.commands import CommandSender
 from ops.web.actions.imports import ImportJob
-from ops.web.actions.page_action import PageAction
+from ops.web.actions.year_steps import send_year_steps
 from ops.web.server import translations_for
+from ops.web.sessions import signed_in_user
 from ops.web.views.links import url_with_query
 from ops.web.views.localization import redirect_with_refusal
+from projections.rooms.domain.years import first_day_in_name
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.years import first_day_in_name
 
 
 class OutsideDates(NamedTuple):
@@ -67,19 +68,17 @@ async def open_year(
 ) -> Response | None:
     """Open a year. If that fails, return a redirect to `url` with the cause; repeating it finishes the opening."""
     translate = translations_for(request)
-    action = PageAction(request, "opened a year", term=year.name)
     try:
-        plans = plan_year_opening(history, config, action.person.actor, year)
+        plans = plan_year_opening(history, config, signed_in_user(request).actor, year)
     except InvalidInput as error:
         return _redirect_with_cause(url, error.text(translate))
-    for plan in plans:
-        answer = await action.send(sender, plan.command, plan.role)
-        if answer is None:
-            return redirect_with_refusal(url, None, translate)
-        if isinstance(answer, Res):  # the servers' reason would name the year
-            cause = translate("imports.outside.year_not_opened", code=answer.code or answer.status)
-            return _redirect_with_cause(url, cause)
-    return None
+    failure = await send_year_steps(request, sender, "opened a year", [YearSteps(year.name, plans)])
+    if failure is None:
+        return None
+    if failure.refusal is None:
+        return redirect_with_refusal(url, None, translate)
+    code = failure.refusal.code or failure.refusal.status  # the servers' reason would name the year
+    return _redirect_with_cause(url, translate("imports.outside.year_not_opened", code=code))
 
 
 def _redirect_with_cause(url: str, cause: str) -> Response:
