@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from ops.config.time_zone import today
@@ -14,7 +14,8 @@ from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.years import YEAR_LENGTH, Gap
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.room_status import CLOSED, SHARED, STATES, TAKEN
-from projections.rooms.queries.years import gaps_between_terms, open_years
+from projections.rooms.queries.term_order import upcoming_years
+from projections.rooms.queries.years import gaps_between_terms
 
 
 class TermRow(NamedTuple):
@@ -37,10 +38,15 @@ class BetweenTermsRow(NamedTuple):
     rooms: int
 
 
-def is_recent(term: str, map_builder: RoomMapBuilder) -> bool:
-    """Return whether a term is listed without a request for earlier terms."""
-    calendar = map_builder.calendar(term)
-    return calendar is None or today() - calendar.last <= YEAR_LENGTH or term == map_builder.current_term
+def recent_terms(terms: Iterable[str], map_builder: RoomMapBuilder) -> set[str]:
+    """Return the terms that are listed without a request for earlier ones."""
+    oldest_last_day = today() - YEAR_LENGTH
+    recent = {map_builder.current_term}
+    for term in terms:
+        calendar = map_builder.calendar(term)
+        if calendar is None or oldest_last_day <= calendar.last:
+            recent.add(term)
+    return recent
 
 
 def term_row(
@@ -61,7 +67,7 @@ def term_row(
 
 
 def between_terms_row(history: RequestHistory) -> BetweenTermsRow:
-    year = next((name for name, calendar in open_years(history).items() if today() <= calendar.last), "")
+    year = next(iter(upcoming_years(history, today())), "")
     rooms = len(history.terms[year].catalog.single_rooms) if year else 0
     status = status_of(between_terms_rules(history)._replace(published=True))
     return BetweenTermsRow(gaps_between_terms(history, today()), status, year, rooms)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from functools import lru_cache, partial
+from itertools import filterfalse
 from typing import Final
 from uuid import uuid4
 
@@ -33,7 +34,7 @@ from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.administration import room_list_upload
 from ops.web.rooms.pages.administration.import_list import import_rows_by_term
 from ops.web.rooms.pages.administration.pending_lists import PendingLists
-from ops.web.rooms.pages.administration.term_rows import between_terms_row, is_recent, term_row
+from ops.web.rooms.pages.administration.term_rows import between_terms_row, recent_terms, term_row
 from ops.web.rooms.pages.uploads.file_downloads import downloadable_files
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
@@ -74,7 +75,8 @@ def build_routes(
         all_names = list(reversed(map_builder.terms()))
         names = all_names
         if "anteriores" not in request.query_params:
-            names = [name for name in all_names if name == chosen_imports or is_recent(name, map_builder)]
+            listed_names = recent_terms(all_names, map_builder) | {chosen_imports}
+            names = [name for name in all_names if name in listed_names]
         # Terms accumulate for years, so the imports of closed and earlier ones are listed only on request.
         expanded_terms = {name for name in names if name in history.terms and history.terms[name].closed_seq is None}
         collapsed_terms = history.terms.keys() - expanded_terms - {chosen_imports}
@@ -83,7 +85,7 @@ def build_routes(
         )
         context["may_import"] = person is not None and may_request_rooms(person)
         warnings: list[str] = []
-        for name in names:
+        for name in filterfalse(map_builder.has_ended, names):
             warnings += term_warnings(history, name, translations_for(request))
         warnings += load_name_warnings(translations_for(request), history.seq)
         term_rows = [term_row(name, follower, map_builder) for name in names if not is_year(history, name)]
