@@ -68,8 +68,7 @@ def date_range_with_year_in_words(first: date, last: date, translate: Translatio
     """Format an inclusive range: `October 12 to 23, 2037` or `December 19, 2037 to January 17, 2038`."""
     if first.year == last.year:
         return translate("today.with_year", date=date_range_in_words(first, last, translate), year=str(last.year))
-    first_text, last_text = date_with_year_in_words(first, translate), date_with_year_in_words(last, translate)
-    return translate("dates.range", first=first_text, last=last_text)
+    return translate("dates.range", **with_dates_in_words({"first": first, "last": last}, translate))
 
 
 def with_dates_in_words(values: Mapping[str, object], translate: Translations) -> dict[str, object]:

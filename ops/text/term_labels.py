@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from ops.text.dates import date_with_year_in_words
 from ops.text.translations import Translations
 from projections.rooms.domain.years import first_day_in_name, last_day_of_year
 
@@ -14,11 +13,8 @@ def term_label(name: str, translate: Translations, *, with_dates: bool = False) 
         return name
     if not with_dates:
         return translate("between_terms.label")
-    return translate(
-        "between_terms.label_with_dates",
-        first=date_with_year_in_words(first, translate),
-        last=date_with_year_in_words(last_day_of_year(first), translate),
-    )
+    # A range of days would claim the terms within the year too.
+    return translate("between_terms.label_with_dates", first=str(first.year), last=str(last_day_of_year(first).year))
 
 
 def term_in_sentence(name: str, translate: Translations) -> str:

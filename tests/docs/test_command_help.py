@@ -23,6 +23,7 @@ EXPECTED = {
     "room check", "room close", "room move", "room reopen", "room swap", "room list", "room use", "room week",
     "room undo",
     "program list", "term open", "today", "dismiss", "settle", "change", "import", "undo-import",
+    "term between",
     "term rules", "approve", "reject", "people add", "people list", "people remove", "people unbind",
     "people erase", "erase",
     "chat user", "chat censor", "chat advertise", "chat trace", "chat part", "chat standby",

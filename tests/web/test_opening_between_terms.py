@@ -179,3 +179,51 @@ def test_terms_that_ended_over_a_year_ago_are_behind_a_link(site):
     assert page.texts("#terms td:first-child a") == ["Last", "Spring", "Fall", "Between terms"]
     page.click("Show earlier terms")
     assert "Old" in page.texts("#terms td:first-child a") and not page.links("Show earlier terms")
+
+
+def test_new_dates_name_the_bookings_between_terms_that_they_cover(site):
+    for title, day in (("Early", "2027-01-05"), ("Late", "2027-01-12"), ("June", "2027-06-15")):
+        site.browse(form_url(day, titulo=title)).submit()
+    page = set_dates(site, "Spring", "2027-01-11", "2027-05-07")
+    assert "One booking that was made between terms now falls within Spring: Late." in page.text("main")
+    [warning] = site.rows("term", "dates", "Spring", "2027-01-11", "2027-06-25")[0]["warnings"]
+    assert "within Spring: June." in warning
+
+
+def test_room_is_edited_and_closed_from_the_shown_week_on(site):
+    save_rules(site, "faculties")
+    week = "/aulas/semana?aula=Oak&fecha=2027-01-12"
+    page = site.browse(week, language="en")
+    page.click("Edit the room")
+    page.fill("Seats", "10")
+    page.submit()
+    page.submit()
+    seats = {term: site.rows("room", "list", "--term", term)[-1]["seats"] for term in ("Fall", "Spring", YEAR)}
+    assert seats == {"Fall": 40, "Spring": 10, YEAR: 10}
+
+    page.goto(week)
+    page.click("Close")
+    assert page.value("From") == "2027-01-12" and "Fall" not in page.text("main")
+    page.fill("Until", "2027-01-19")
+    page.fill("Reason", "Painting")
+    page.submit()
+    page.submit()
+    for day, is_free in (("2027-01-11", True), ("2027-01-12", False), ("2027-01-19", False), ("2027-01-20", True)):
+        page.goto(form_url(day))
+        assert ("Oak is not free" not in page.text("#rooms")) == is_free
+
+
+def test_failed_step_names_the_saved_years_and_a_repeat_finishes(site):
+    add_term(site, "Next fall", "2027-09-06", "2027-12-17")
+    add_term(site, NEXT_YEAR)
+    # The year cannot get its dates while it has all rooms at the time of this class.
+    site.run("request", "Algebra", 1, 0, "--faculty", 1, "--when", "Mo 8-10", "--term", "Next fall")
+    [fair] = site.rows("request", "Fair", 3, 0, "--faculty", 1, "--term", NEXT_YEAR)
+    page = save_rules(site, "everyone")
+    problem = page.text("[role=alert]")
+    assert problem.startswith("The rules were saved for Between terms (2026–2027). The rules were not saved for")
+    assert "Year" not in problem and "Not open yet" in page.texts("#gaps li")[1]
+
+    site.run("release", fair["transaction_id"], "--faculty", 1, "--reason", "mistake")
+    page.submit()
+    assert page.texts("#gaps li") == [WINTER, "May 8 to September 5, 2027"]

@@ -131,14 +131,14 @@ def test_no_page_shows_the_name_of_a_year(site, user, now, language):
 @pytest.mark.parametrize("path", ["/solicitudes?q=", "/aulas?vista=mapa"])
 def test_list_of_terms_distinguishes_years_by_their_dates(site, check_look, path):
     page = site.browse(path, language="en")
-    label = "Between terms (August 3, 2026 to August 1, 2027)"
+    label = "Between terms (2026–2027)"
     assert page.find("select[name=periodo] option", label)["value"] == YEAR
     check_look(site.browse(f"{path}&{urlencode({'periodo': YEAR})}"), f"year-in-{path[1:6]}")
 
 
 def test_terms_page_lists_the_imports_of_a_year_under_its_label(site):
     [heading] = site.browse("/periodos", language="en").texts(".imports h2")
-    assert heading == "Imports: Between terms (August 3, 2026 to August 1, 2027)"
+    assert heading == "Imports: Between terms (2026–2027)"
 
 
 def test_command_keeps_the_name_of_a_year(site):

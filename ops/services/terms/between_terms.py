@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from datetime import date
+from datetime import date, timedelta
 from typing import Final, NamedTuple
 
 from nodes.config.cluster import ClusterConfig
@@ -52,8 +52,11 @@ def list_gaps(history: RequestHistory, today: date) -> list[OpenDates]:
 
 
 def _is_covered(gap: Gap, parts: Sequence[Gap]) -> bool:
-    days = range(gap.first.toordinal(), gap.last.toordinal() + 1)
-    return all(any(first <= date.fromordinal(day) <= last for first, last in parts) for day in days)
+    day = gap.first
+    for first, last in sorted(parts):
+        if first <= day <= last:
+            day = last + timedelta(days=1)
+    return day > gap.last
 
 
 def plan_between_terms_rules(

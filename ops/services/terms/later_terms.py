@@ -32,18 +32,20 @@ def plan_later_terms(
     rooms: TermRoomList,
     today: date,
     renames: Sequence[TermRoomList] = (),
+    since: date | None = None,
 ) -> list[TermRoomList]:
     """Return the lists that give the changed rooms to other terms, to be sent in order and before `rooms`.
 
     The result includes `renames`, the lists that rename rooms in other terms, so that each term needs one command.
-    No list adds or removes a room. Raises InvalidInput.
+    No list adds or removes a room. Terms that end before `since`, or else before the term begins, stay as they are.
+    Raises InvalidInput.
     """
     compared_term = find_compared_term(history, rooms.term)
     if not compared_term:
         return list(renames)
     changes = find_room_changes(history.terms[compared_term].catalog, rooms.catalog, rooms.renamed)
     steps = {step.term: step for step in renames}
-    for name in _later_terms(history, config, rooms.term, today):
+    for name in _later_terms(history, config, rooms.term, today, since):
         old_list = steps.get(name, TermRoomList(name, history.terms[name].catalog))
         new_list = _with_changes(old_list, changes)
         if new_list.catalog is not old_list.catalog:
@@ -52,10 +54,12 @@ def plan_later_terms(
     return sorted(steps.values(), key=lambda step: step.term == compared_term)
 
 
-def _later_terms(history: RequestHistory, config: ClusterConfig, term: str, today: date) -> list[str]:
-    """Return the other terms that have not ended and do not end before `term` begins, and then such years."""
+def _later_terms(
+    history: RequestHistory, config: ClusterConfig, term: str, today: date, since: date | None
+) -> list[str]:
+    """Return the other terms that get the changes, and then the years that have not ended."""
     own_calendar = find_term_calendar(history, term, configured_calendars(config))
-    own_first = own_calendar.first if own_calendar else date.max
+    own_first = since or (own_calendar.first if own_calendar else date.max)
     last_days = {}
     for name in upcoming_terms(history, config.current_term, today):
         calendar = history.terms[name].calendar_at(history.seq)

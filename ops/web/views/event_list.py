@@ -32,6 +32,9 @@ def build_event_list(meetings: Sequence[ScheduledMeeting], terms: VisibleTerms, 
 
     rows = []
     for parts in (*coming, *ended)[:EVENTS_SHOWN]:
-        rows += terms.builder(term).build_course_day_blocks(parts)
+        name = parts[0].name
+        for block in terms.builder(term).build_course_day_blocks(parts):
+            # An exam's label is only its title, such as "Resit".
+            rows.append(block if block.label == name else block._replace(label=f"{block.label} · {name}"))
     rows.sort(key=lambda block: (block.start, block.end))
     return EventList(rows, len(events) - len(rows))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from es.log.snapshot import state_digest
 from ops.services.calendars.calendar_events import build_dated_events
-from ops.services.calendars.calendar_sections import select_sections
+from ops.services.calendars.calendar_sections import NO_ROOM, select_sections
 from ops.services.timetable import timetable_row
 from ops.text.translations import get_translations
 from projections.rooms.queries.availability import Availability
@@ -174,7 +174,7 @@ def _feed_facts(campus, term):
     for section in sections.sections:
         name = section.id.partition("-")[0]
         for event in build_dated_events(sections, section):
-            for room in () if event.is_cancelled else event.rooms:
+            for room in () if event.is_cancelled else set(event.rooms) - {NO_ROOM}:
                 found.update((*fact, name) for fact in facts(room, Meeting(event.day, *event.time or (0, 1440))))
     return found
 

@@ -128,7 +128,7 @@ def today(
                 rows += request_rows
             if rows or not further:
                 _print_pending_decisions(rows, limit, translate)
-            if not overview.has_requests and not overview.is_closed and overview not in further:
+            if not (overview.has_requests or overview.is_closed or rows):
                 click.echo("The term has no requests yet. Import them with: aulario import FILE")
         if at is None:
             print_import_lines(cluster, history, term, faculty_id)

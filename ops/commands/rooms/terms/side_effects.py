@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from nodes.rooms.wire.messages import Receipt
 from ops.commands.rooms.operator_requests import ReplyDetails
+from ops.config.time_zone import today
 from ops.services.terms.name_conflicts import room_name_warnings
-from ops.services.terms.term_warnings import term_warnings
+from ops.services.terms.term_warnings import covered_booking_warnings, term_warnings
 from ops.text.formatting import format_count, printable_text
 from ops.text.translations import get_translations
 from projections.rooms.history.store import RequestHistory
@@ -31,6 +32,8 @@ def with_side_effects(
     translate = get_translations("en")
     name_warnings = room_name_warnings(history, translate, name, for_command=True)
     warnings = [*term_warnings(history, name, translate), *name_warnings]
+    if term is not None and receipt is not None:
+        warnings += covered_booking_warnings(history, name, receipt.seq, today(), translate)
     notes += [f"warning: {warning}" for warning in warnings]
     fields = {**details.fields, "opened": is_new, "warnings": warnings}
     return ReplyDetails(fields, [*details.lines, *map(printable_text, notes)])

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import date
 from typing import Final, NamedTuple, TypeAlias
 
 from ops.lists.rooms import RoomImport
@@ -29,17 +30,25 @@ class CatalogUpload(NamedTuple):
     is_first_list: bool
     earlier_form: dict[str, list[str]]
 
+    @property
+    def since(self) -> None:
+        """A whole list applies from its term's first day."""
+
     def catalog(self, _history: RequestHistory) -> Catalog | None:
         return self.room_import.catalog
 
 
 class RoomEdit(NamedTuple):
-    """A change of one room in a term. `form_url` shows the typed values again, and `week_url` the room's week."""
+    """A change of one room in a term. `form_url` shows the typed values again, and `week_url` the room's week.
+
+    Between terms, `since` is the day that the user came from, because a year begins before the terms within it.
+    """
 
     term: str
     change: RoomChange
     form_url: str
     week_url: str
+    since: date | None
 
     def catalog(self, history: RequestHistory) -> Catalog:
         """Apply the change to the newest list, so that it does not revert what someone else has saved meanwhile."""

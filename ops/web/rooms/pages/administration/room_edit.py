@@ -19,6 +19,7 @@ from ops.web.rooms.pages.administration.pending_lists import PATH as PREVIEW_PAT
 from ops.web.rooms.pages.administration.pending_lists import PendingLists, RoomEdit
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
+from ops.web.views.date_fields import parse_date_or_none
 from ops.web.views.links import url_with_query
 from projections.rooms.domain.catalog import SEATS_MAX, CatalogInvalid, Room
 from projections.rooms.history.store import RequestHistory
@@ -84,8 +85,10 @@ def build_routes(config: ClusterConfig, history: RequestHistory, pending_lists: 
             return render_form(request, typed, error)
         except CatalogInvalid:
             return render_form(request, typed, InvalidInput("features", "room_edit.too_large"))
-        form_url = room_edit_url(term, room.id, request.query_params.get("fecha", ""))
-        key = pending_lists.store(RoomEdit(term, change, form_url, week_url(request, term, room)))
+        day = request.query_params.get("fecha", "")
+        since = parse_date_or_none(day) if is_year(history, term) else None
+        form_url = room_edit_url(term, room.id, day)
+        key = pending_lists.store(RoomEdit(term, change, form_url, week_url(request, term, room), since))
         return RedirectResponse(f"{PREVIEW_PATH}/{key}", 303)
 
     return [

@@ -88,7 +88,7 @@ def build_routes(
             rooms, renames = RoomListChange(history, config, rooms).plan(all_terms="todos" in form)
             steps = [rename.rooms for rename in renames]
             if LATER_TERMS_FIELD in form:
-                steps = plan_later_terms(history, config, rooms, today(), steps)
+                steps = plan_later_terms(history, config, rooms, today(), steps, pending.since)
         except InvalidInput as error:
             return show_problem(error.text(translate))
         displayed_version = _list_version(history, pending.term, displayed_seq)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Sequence
+from datetime import date
 from typing import Final, NamedTuple
 
 from starlette.datastructures import FormData
@@ -89,7 +90,7 @@ def render_preview(
     if form is not None:
         context["earlier_form"] = {name: form.getlist(name) for name in form}
     if (catalog := pending.catalog(history)) is not None:
-        context |= _describe_effects(history, config, TermRoomList(pending.term, catalog), translate)
+        context |= _describe_effects(history, config, TermRoomList(pending.term, catalog), pending.since, translate)
     return render_template(
         request,
         "rooms/room_list.html",
@@ -119,7 +120,7 @@ def _describe_upload(upload: CatalogUpload, translate: Translations) -> dict[str
 
 
 def _describe_effects(
-    history: RequestHistory, config: ClusterConfig, rooms: TermRoomList, translate: Translations
+    history: RequestHistory, config: ClusterConfig, rooms: TermRoomList, since: date | None, translate: Translations
 ) -> dict[str, object]:
     effects, losing, changes = preview_room_list(history, rooms, translate)
     # The list is refused unless the user confirms these renames.
@@ -136,7 +137,7 @@ def _describe_effects(
         "ends_undo": ends_import_undo(history, rooms),
         "ends_undo_in_year": any(ends_import_undo(history, each) for each in find_year_additions(history, rooms)),
         "other_terms": preview_other_terms(history, RoomListChange(history, config, rooms), translate),
-        "later_terms": _preview_later_terms(history, config, rooms, translate),
+        "later_terms": _preview_later_terms(history, config, rooms, since, translate),
         "offers": closure_offers(history, config, rooms.term, find_removed_rooms(history, rooms), translate),
         "rules_source": source if rules else "",
         "unmatched_names": rules.unmatched_names(rooms.catalog) if rules else (),
@@ -144,10 +145,10 @@ def _describe_effects(
 
 
 def _preview_later_terms(
-    history: RequestHistory, config: ClusterConfig, rooms: TermRoomList, translate: Translations
+    history: RequestHistory, config: ClusterConfig, rooms: TermRoomList, since: date | None, translate: Translations
 ) -> LaterTermsPreview:
     try:
-        steps = plan_later_terms(history, config, rooms, today())
+        steps = plan_later_terms(history, config, rooms, today(), since=since)
     except InvalidInput as error:
         return LaterTermsPreview(problem=error.text(translate))
     has_several_years = sum(is_year(history, step.term) for step in steps) > 1

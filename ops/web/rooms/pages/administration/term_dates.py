@@ -25,7 +25,7 @@ from ops.services.terms.between_terms import plan_years_for_gaps
 from ops.services.terms.date_changes import DateChange, dates_command, plan_dates
 from ops.services.terms.date_preview import DatePreview, count_classes, has_bookings, preview_dates
 from ops.services.terms.name_conflicts import TwoRoomNames, check_term_dates, room_name_warnings
-from ops.services.terms.term_warnings import term_warnings
+from ops.services.terms.term_warnings import covered_booking_warnings, term_warnings
 from ops.services.terms.time_zone import list_zone_names, plan_time_zone
 from ops.text.dates import date_range_in_words
 from ops.text.effects import schedule_changes_in_words
@@ -49,7 +49,6 @@ from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.commands import ACCEPTED, Result
 from projections.rooms.decisions.term_dates import changed_calendar
 from projections.rooms.directory.events import TimeZoneChosen
-from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.term_calendar import Break, InvalidCalendar, InvalidDates, TermCalendar
 from projections.rooms.events import TermDated
 from projections.rooms.history.store import RequestHistory
@@ -84,11 +83,14 @@ def build_routes(
             (term_break, date_range_in_words(term_break.first, term_break.last, translate))
             for term_break in (calendar.breaks if calendar else ())
         ]
-        effects = _effects_of_date_change(follower.history, request.query_params.get("evento", ""))
+        seq = _seq_of_date_change(follower.history, request.query_params.get("evento", ""))
+        effects = effects_of_event(follower.history, seq) if seq else []
         if is_year(follower.history, term):
             return RedirectResponse(BETWEEN_TERMS_PATH, 303)
         warnings = list(term_warnings(follower.history, term, translate))
         warnings += room_name_warnings(follower.history, translate, term)
+        if seq and term in follower.history.terms:
+            warnings += covered_booking_warnings(follower.history, term, seq, today(), translate)
         if YEAR_NOT_UPDATED in request.query_params:
             warnings.append(translate("room_names.year_not_updated", term=term))
         if GAP_NOT_OPENED in request.query_params:
@@ -245,11 +247,11 @@ def _booking_url(request: Request) -> str:
     return url if url.startswith(f"{BOOKING_PATH}?") else ""
 
 
-def _effects_of_date_change(history: RequestHistory, seq_text: str) -> list[BookingEffect]:
-    """Return the effects of the event that the URL names, if it changed a term's dates."""
+def _seq_of_date_change(history: RequestHistory, seq_text: str) -> int:
+    """Return the event that the URL names if it changed a term's dates, or else 0."""
     seq = int(seq_text) if seq_text.isdecimal() and len(seq_text) <= len(str(history.seq)) else 0
     note = history.event_summary(seq) if 0 < seq <= history.seq else None
-    return effects_of_event(history, seq) if note is not None and note.type == TermDated.__name__ else []
+    return seq if note is not None and note.type == TermDated.__name__ else 0
 
 
 def _date_change_from_form(form: FormData) -> DateChange:

@@ -99,10 +99,13 @@ def render_week_page(
         hours, columns = _build_class_columns(classes)
     week = context.week_of(context.day)
     edit_url = ""
+    closure_fields = {"periodo": term, kind: name}
     if room and not audience.is_public:
         # Between terms, the page shows the room as the year lists it.
         listing_term = context.builder_on(context.day, name).schedule.term
         edit_url = offered_edit_url(request, history, listing_term, name, str(context.day))
+        if listing_term != term:
+            closure_fields |= {"periodo": listing_term, "desde": str(max(context.day, context.terms.now.date()))}
     calendar_url = url_with_query(
         f"{audience.week_path}.ics", {"periodo": context.term_parameter and term, kind: names}
     )
@@ -134,6 +137,7 @@ def render_week_page(
         closures=() if audience.is_public else _week_closure_notes(history, context, room_days),
         corrections=corrections_for(term, name) if room else (),
         edit_url=edit_url,
+        closure_fields=closure_fields,
         previous=context.day - timedelta(weeks=1),
         following=context.day + timedelta(weeks=1),
         nearest_day=(classes and classes.nearest_day) or nearest_day(context.calendar, context.day),

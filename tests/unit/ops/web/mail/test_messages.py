@@ -38,6 +38,8 @@ def test_message_about_a_booking_between_terms_does_not_name_its_year(campus):
     campus.run(OpenTerm("open year", year, (Room("Ceiba", "classroom", "Main", 40),), OPERATOR))
     campus.run(SetTermDates("year dates", year, OPERATOR, "2026-08-31", "2027-08-29"))
     campus.run(SetTermRules("year rules", year, OPERATOR, "everyone"))
+    campus.run(OpenTerm("open spring", "Spring", (Room("Ceiba", "classroom", "Main", 40),), OPERATOR))
+    campus.run(SetTermDates("spring dates", "Spring", OPERATOR, "2027-01-18", "2027-05-07"))
     campus.ask(day="2027-01-12", term=year)
     [request] = campus.mail().values()
     assert lines_of(request)[:2] == ["Thesis defense", "When: January 12, 10:00–12:00"]
