@@ -135,7 +135,9 @@ def test_reopen_asks_to_move_sections_back_and_detects_a_concurrent_move(running
         answer = process.communicate(timeout=WITHIN_S)[0].decode()
     os.close(keyboard)
     os.close(terminal)
-    assert question.decode().startswith("Law: A1 instead of A2, September 8\nMove 1 displaced section back?")
+    lifted, _, prompt = question.decode().partition("\n")
+    assert lifted.startswith("This lifts “works” (A1, August 31 to December 18)")
+    assert prompt.startswith("Law: A1 instead of A2, September 8\nMove 1 displaced section back?")
     assert (move_result.returncode, process.returncode, "OVERTAKEN" in answer) == (0, 1, True), (
         move_result.stderr,
         answer,

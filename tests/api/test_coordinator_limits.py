@@ -95,7 +95,7 @@ FOR_OPERATORS = {
 WITHOUT_BOOKINGS = {
     "/entrar", "/salir", "/idioma", "/registro/comprobar", "/sistema/accesos", "/sistema/programas",
     "/aulas/calendario", "/mi-semana/calendario", "/pedir/lista/{key}/facultades",
-    "/pedir/lista/{key}/periodo",
+    "/pedir/lista/{key}/periodo", "/periodos/reglas/entre-periodos",
 }  # fmt: skip
 """The forms that send no booking command. The test of every route still submits them, except the sign-out."""
 

@@ -100,7 +100,7 @@ def test_double_click_and_resubmission_create_one_request(site: Site, visit: Vis
     page = visit("/pedir?facultad=1")
     fill(page, "Geología")
     page.get_by_role("button", name="Solicitar").dblclick()
-    page.wait_for_url(RESULT)
+    expect(page).to_have_url(RESULT)  # `wait_for_url` fails if the second click aborts the first one's navigation
     first = page.url
     page.go_back()
     expect(page.locator("main")).to_contain_text("Este formulario ya se envió.")

@@ -10,7 +10,7 @@ from nodes.rooms.configured_machine import configured_calendars
 from ops.errors import REFUSED
 from ops.services.errors import InvalidInput
 from ops.services.terms.opening import TermRoomList, find_source_term
-from ops.services.terms.room_changes import RoomChange, apply_room_changes, find_room_changes
+from ops.services.terms.room_changes import RoomRevision, apply_room_changes, find_room_changes
 from ops.services.terms.term_dates import find_term_calendar
 from projections.rooms.domain.catalog import CatalogInvalid
 from projections.rooms.domain.limits import LABELS_MAX
@@ -69,7 +69,7 @@ def _later_terms(
     return [name for name in names if name != term]
 
 
-def _with_changes(rooms: TermRoomList, changes: Sequence[RoomChange]) -> TermRoomList:
+def _with_changes(rooms: TermRoomList, changes: Sequence[RoomRevision]) -> TermRoomList:
     try:
         catalog = apply_room_changes(rooms.catalog, changes)
     except CatalogInvalid:

@@ -12,7 +12,7 @@ from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.years import is_year
 
 
-class RoomChange(NamedTuple):
+class RoomRevision(NamedTuple):
     """A room before and after a change, which may also rename it."""
 
     old: Room
@@ -41,7 +41,7 @@ def _features_of(room: Room) -> set[str]:
     return set(map(normalize_name, room.labels))
 
 
-def find_room_changes(old: Catalog, new: Catalog, renamed: Iterable[tuple[str, str]] = ()) -> list[RoomChange]:
+def find_room_changes(old: Catalog, new: Catalog, renamed: Iterable[tuple[str, str]] = ()) -> list[RoomRevision]:
     """Return the rooms of both lists that differ. Sample rooms are not real, so they have no changes."""
     if old.is_sample or new.is_sample:
         return []
@@ -51,11 +51,11 @@ def find_room_changes(old: Catalog, new: Catalog, renamed: Iterable[tuple[str, s
     for room in old.current_rooms:
         new_room = new_rooms.get(new_names.get(room.id, room.id))
         if new_room is not None and new_room != room:
-            changes.append(RoomChange(room, new_room))
+            changes.append(RoomRevision(room, new_room))
     return changes
 
 
-def find_changes_since(history: RequestHistory, name: str) -> list[RoomChange]:
+def find_changes_since(history: RequestHistory, name: str) -> list[RoomRevision]:
     """Return the changes in a term, in later terms and in years since that term was opened, oldest first."""
     source = history.terms[name]
     source_calendar = source.calendar_at(history.seq)
@@ -79,7 +79,7 @@ def find_changes_since(history: RequestHistory, name: str) -> list[RoomChange]:
     return changes
 
 
-def apply_room_changes(catalog: Catalog, changes: Sequence[RoomChange]) -> Catalog:
+def apply_room_changes(catalog: Catalog, changes: Sequence[RoomRevision]) -> Catalog:
     """Return a list with the changes of the rooms that it has, or `catalog` itself if none has an effect.
 
     Raises CatalogInvalid.

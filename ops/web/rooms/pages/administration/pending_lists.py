@@ -6,7 +6,7 @@ from datetime import date
 from typing import Final, NamedTuple, TypeAlias
 
 from ops.lists.rooms import RoomImport
-from ops.services.terms.room_changes import RoomChange, apply_room_changes
+from ops.services.terms.room_changes import RoomRevision, apply_room_changes
 from ops.web.actions.uploads import FileReview, Uploads
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.history.store import RequestHistory
@@ -45,7 +45,7 @@ class RoomEdit(NamedTuple):
     """
 
     term: str
-    change: RoomChange
+    change: RoomRevision
     form_url: str
     week_url: str
     since: date | None
