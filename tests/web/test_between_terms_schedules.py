@@ -127,7 +127,7 @@ def test_lecturer_is_told_that_requests_are_not_taken_between_terms(site):
     site.cluster.set_time(JANUARY)
     page = linked_requester(site, "ana@example.edu")
     page.goto("/aulas")
-    assert "Rooms cannot be requested between terms." in page.text(".page-head")
+    assert "Rooms cannot be requested for this date." in page.text(".page-head")
     assert not page.count(".slot a")
 
 

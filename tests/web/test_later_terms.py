@@ -236,8 +236,11 @@ def test_new_rooms_and_names_end_an_undo_between_terms(site, tmp_path):
     assert "undoing" in upload(site, "Spring", room_list(Oak=None, OAK="40,,")).text("#other-terms")
 
 
-@pytest.mark.parametrize("day", ["2026-11-04", JUNE])
-def test_a_room_is_edited_from_its_week(site, check_look, day):
+@pytest.mark.parametrize(
+    ("day", "changed_terms"),
+    [("2026-11-04", {"Fall", "Spring", YEAR}), ("2027-01-06", {"Spring", YEAR}), (JUNE, {YEAR})],
+)
+def test_a_room_is_edited_from_its_week(site, check_look, day, changed_terms):
     open_year(site)
     page = edit_form(site, "Elm", day, language="es")
     assert page.value("#puestos") == "40"
@@ -250,7 +253,9 @@ def test_a_room_is_edited_from_its_week(site, check_look, day):
     page.submit()
     assert (page.text("h1"), page.value("[name=fecha]")) == ("Elm", day)
     rooms = room_in_terms(site, "Elm")
-    assert [(room.labels, len(room.kept_for)) for room in rooms.values()] == [(("projector",), 1)] * 3
+    for term in ("Fall", "Spring", YEAR):
+        expected = (("projector",), 1) if term in changed_terms else ((), 0)
+        assert (rooms[term].labels, len(rooms[term].kept_for)) == expected
 
 
 def test_an_edit_keeps_what_was_typed_and_what_others_saved(site):
