@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import csv
+import re
 from pathlib import Path
 
 import pytest
@@ -124,11 +125,12 @@ def test_question_and_answer_are_no_news(edited, tmp_path):
     def what_people_see():
         history = edited.campus.history
         feeds = [select_feed_sections(history, *feed) for feed in ((ROOM, "Small"), (PERSON, ANA))]
+        week = site.text(f"/aulas/semana?periodo={TERM}&aula=Small&fecha={day(2)}")
         return (
             [render_feed_calendar(feed, "feed") for feed in feeds],
             timeline_entries(history, edited.booking("Art", day(2)), Reader(ANA), ENGLISH),
             [(entry.rooms, entry.note) for entry in PersonalWeek(history, ANA, day(2), ENGLISH).entries()],
-            site.text(f"/aulas/semana?periodo={TERM}&aula=Small&fecha={day(2)}"),
+            re.sub(r"As of \d\d:\d\d:\d\d", "", week),  # the time at which the page was rendered
         )
 
     before = what_people_see()
