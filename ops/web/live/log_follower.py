@@ -142,6 +142,7 @@ class LogFollower:
         self._last_live_wall_us: int | None = None
         self._last_event_us = read_clock().boot_us
         self._has_caught_up = False
+        self._has_tried_to_connect = False
         self._started_s = time.monotonic()
         self.on_batch: Callable[[Batch], None] | None = None
         """Called with each batch after it is applied."""
@@ -152,6 +153,7 @@ class LogFollower:
         """Start following in the background. `on_change` is called in this event loop after each group of events."""
         self._on_change = on_change
         self.primary.try_to_connect()
+        self._has_tried_to_connect = True
         self._loop = loop = asyncio.get_running_loop()
         for server in self._servers:
             name = f"log of {server.name}"
@@ -243,6 +245,8 @@ class LogFollower:
 
     def is_connecting(self) -> bool:
         """Return whether the interface has just started and has yet to reach the primary. Any thread may call this."""
+        if not self._has_tried_to_connect:  # /status is served before `start` is called
+            return True
         client = self.primary.client
         if client is None or time.monotonic() - self._started_s > STARTING_S:
             return False

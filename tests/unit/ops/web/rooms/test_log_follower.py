@@ -51,6 +51,17 @@ async def following(config: ClusterConfig) -> AsyncIterator[tuple[LogFollower, l
     assert active_children() == []
 
 
+def test_follower_is_connecting_until_it_finds_that_it_has_no_key(config: ClusterConfig) -> None:
+    assert LogFollower(config).is_connecting()
+
+    async def test() -> None:
+        async with following(config) as (follower, _changes):
+            assert follower.primary.client is None
+            assert not follower.is_connecting()
+
+    asyncio.run(test())
+
+
 def test_event_committed_in_either_log_is_applied_once(config: ClusterConfig) -> None:
     driver = a_history("first")
     store(config, "a", driver.batches)
