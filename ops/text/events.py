@@ -69,6 +69,8 @@ def build_event_row(
     updates = list(closure_updates(history, event.body["term"], event.seq))
     updates = [update for update in updates if update.room == subject.room] or updates
     changes = list(closure_updates_in_words(updates, translate, with_whole_term=True))
+    if subject.term not in (None, event.body["term"]):  # "the whole term" would be read as the selected term
+        changes = [f"{change} ({event.body['term']})" for change in changes]
     numbers = list(subject.revised_requests(event.seq))
     bookings = (history.booking_by_number(number).as_logged() for number in numbers[:bookings_max])
     steps = [reader.view(booking).step_at(event.seq) for booking in bookings]

@@ -77,7 +77,7 @@ _OPTIONS: Final = (
     click.option("--room", type=NAME, metavar="ROOM", help="Only events that affected this room or its parts."),
     click.option("--program", type=NAME, metavar="PROGRAM", help="Only the bookings of this program or section."),
     click.option("--faculty", "faculty_id", type=click.IntRange(0, ID_MAX), metavar="ID", help="Only this faculty."),
-    click.option("--term", type=NAME, help="Only this term."),
+    click.option("--term", type=NAME, help="Only this term, and all closures on its dates."),
     click.option("--kind", type=click.Choice(list(KINDS)), metavar="KIND", help=f"One of: {', '.join(KINDS)}."),
     click.option(
         "--meeting-date",

@@ -1,6 +1,9 @@
-"""Internal: describe the closures that a reopening lifts or that cover a new one, for pages and commands alike."""
+"""Internal: describe closures with their dates and reasons, for pages and commands alike."""
 
 from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
 
 from ops.services.closures.existing_closures import ExistingClosure
 from ops.text.dates import date_range_in_words, dates_in_words
@@ -8,6 +11,7 @@ from ops.text.reasons import translated_reason
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
 from projections.rooms.domain.dated_times import DatedTimes
+from projections.rooms.queries.placements import RoomClosure
 
 
 def lifted_closure_in_words(closure: ExistingClosure, translate: Translations) -> str:
@@ -25,6 +29,16 @@ def closure_name(closure: ExistingClosure, translate: Translations) -> str:
         rooms=abbreviate_room_ids(closure.rooms),
         dates=_closed_dates(closure.when, translate),
     )
+
+
+def closure_events_in_words(closures: Iterable[tuple[str, RoomClosure]], translate: Translations) -> Iterator[str]:
+    """Describe closures, given with their terms: `Oak is closed: February 1 to 26 (painting; Fall, seq 12)`."""
+    rooms_by_closure = defaultdict[tuple[str, RoomClosure], list[str]](list)
+    for term, closure in closures:
+        rooms_by_closure[term, closure._replace(room="")].append(closure.room)
+    for (term, closure), rooms in rooms_by_closure.items():
+        when = f"{_closed_dates(closure.when, translate)} ({closure.reason}; {term}, seq {closure.seq})"
+        yield translate("placements.rooms_closed", count=len(rooms), rooms=abbreviate_room_ids(rooms), when=when)
 
 
 def _closed_dates(when: DatedTimes, translate: Translations) -> str:

@@ -13,6 +13,7 @@ from projections.rooms.domain.term_calendar import TermCalendar, is_weekly, time
 from projections.rooms.events import Corrected, TermDated, TermRelisted
 from projections.rooms.history.booking import DISMISSED, Booking, BookingStep
 from projections.rooms.history.store import RequestHistory, TermRoomHistory
+from projections.rooms.queries.dated_closures import closure_seqs_between
 from projections.rooms.queries.effects import steps_with_effect
 from projections.rooms.queries.timetable import program_names
 
@@ -24,7 +25,7 @@ class EventFilter:
     day          the date of a meeting or closure, not the date on which the event was logged
     faculty_id   the faculty of a request that the event decided or changed
     program      the id or name of such a request's program, or the name of its section
-    term         the name of the event's term
+    term         the name of the event's term. Closures and reopenings also match if they apply to its dates
     alters_past  if true, only changes to meetings that had ended when the event was logged
     """
 
@@ -42,7 +43,7 @@ class EventFilter:
         self.has_conditions = alters_past or any(value is not None for value in (room, day, faculty_id, program, term))
         self._alters_past = alters_past
         self._program = program and fold_for_search(program)
-        self._term = term
+        self.term = term
         self._history = history
         self.room = room
         self._day = day
@@ -69,7 +70,11 @@ class EventFilter:
         term = dict(note.body).get("term", "")
         if self._alters_past:
             return note.type == TermDated.__name__ and self._redates_past(history.terms[term], seq)
-        if self._faculty_id is not None or self._program is not None or not self._room_positions_by_term.get(term):
+        if self._faculty_id is not None or self._program is not None:
+            return False
+        if note.type == Corrected.__name__ and self.term not in (None, term):
+            return seq in self._closure_seqs_of_term
+        if not self._room_positions_by_term.get(term):
             return False
         return self._matches_term_event(note.type, history.terms[term], seq)
 
@@ -96,6 +101,18 @@ class EventFilter:
         for name, positions in self._room_positions_by_term.items():
             numbers.update(booking.number for booking in history.bookings_in_rooms(history.terms[name], positions))
         return numbers
+
+    @cached_property
+    def _closure_seqs_of_term(self) -> set[int]:
+        """The events of any term that closed or reopened a matching room on the selected term's dates."""
+        history = self._history
+        if self.term not in self._room_positions_by_term:  # the term is unknown, or does not contain the day
+            return set()
+        calendar = history.terms[self.term].calendar_at(history.seq)
+        if calendar is None:
+            return set()
+        rooms_by_term = None if self.room is None else _rooms_named(history, self.room, self.term)
+        return closure_seqs_between(history, self._day or calendar.first, self._day or calendar.last, rooms_by_term)
 
     def _is_candidate(self, booking: Booking) -> bool:
         if self.room is not None and booking.number not in self._requests_of_room:
@@ -167,7 +184,7 @@ class EventFilter:
         return self._includes_day(booking.term.name, times, is_weekly(booking.hours))
 
     def _matches_term_event(self, event_type: str, term: TermRoomHistory, seq: int) -> bool:
-        if self._term is not None and self.room is None and self._day is None:
+        if self.term is not None and self.room is None and self._day is None:
             return True
         if event_type == Corrected.__name__:
             return self._matches_closure(term.name, seq)
@@ -207,6 +224,15 @@ def _overlapping_positions(term: TermRoomHistory, room: str | None) -> set[int]:
     if position is None:
         return set()
     return {position} | {other for other, other_bits in enumerate(bits) if other_bits & bits[position]}
+
+
+def _rooms_named(history: RequestHistory, room: str, preferred_term: str) -> dict[str, int]:
+    """Return the bitmask of a room in the preferred term or, if that does not list it, in each term that does."""
+    rooms_by_term = {}
+    for name, term in history.terms.items():
+        if (position := term.position_of(room)) is not None:
+            rooms_by_term[name] = term.catalog.bits[position]
+    return {preferred_term: rooms_by_term[preferred_term]} if preferred_term in rooms_by_term else rooms_by_term
 
 
 def _has_classes(calendar: TermCalendar, day: date) -> bool:

@@ -218,6 +218,14 @@ class PlacementQuery:
                 closures.append(RoomClosure(self._catalog.ids[room], dated_times, seqs[-1], "; ".join(reasons)))
         return closures
 
+    def closures_by_event(self, rooms: int) -> Iterator[RoomClosure]:
+        """Yield the closures of the single rooms in a bitmask, divided among the events that account for them."""
+        for room, closings in sorted(self._closure_times_by_event().items()):
+            if rooms >> room & 1:
+                for seq, times in closings.items():
+                    dated_times = DatedTimes(times, (), self.calendar)
+                    yield RoomClosure(self._catalog.ids[room], dated_times, seq, self._correction_reason(seq))
+
     def _closure_times_by_event(self) -> dict[int, dict[int, Times]]:
         """Return the times at which each room is closed, divided among the events that account for them."""
         added_closures: dict[int, dict[int, Times]] = {}

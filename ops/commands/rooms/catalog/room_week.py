@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from datetime import date, datetime, timedelta
 from functools import update_wrapper
 from operator import itemgetter
@@ -30,6 +30,7 @@ from ops.services.bookings.placement_fields import (
     with_displayed_name,
 )
 from ops.services.calendars.calendar_sections import find_feed_subject, select_sections
+from ops.services.closures.closure_texts import closure_events_in_words
 from ops.services.export_rows import COLUMNS, ICS
 from ops.services.listings import require_term, viewed_day
 from ops.services.timetable import (
@@ -50,6 +51,7 @@ from ops.text.translations import get_translations
 from projections.rooms.domain.catalog import Catalog, positions_in
 from projections.rooms.domain.term_calendar import InvalidDates
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.dated_closures import closures_on
 from projections.rooms.queries.overview import terms_on
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.room_uses import uses_in_other_terms
@@ -98,7 +100,8 @@ def week(
     """Show the weekly timetable of ROOM, a building, a program, or all rooms.
 
     A running term is described from today on, unless --whole-term is given. With --on, list who had or will have the
-    rooms on one date, in every term that contains it. A joined room includes the meetings in its parts.
+    rooms on one date, in every term that contains it, and name that date's closures. A joined room includes the
+    meetings in its parts.
 
     With -o ics, write a calendar file with one event for each meeting date. With --from and --to it has weekly events
     instead; a term without dates requires them as its first and last day.
@@ -127,8 +130,11 @@ def week(
     history = listed_history(cluster, at, meeting_day=None if on is None else TimePoint(on, timedelta(days=1)))
     filters = TimetableFilters(room, building, program)
     if on is not None:
-        rows = _day_meeting_rows(history, _terms_of_day(history, cluster, term, on.date()), filters, on.date())
-        _print_week(rows, (), output, ("date", "term", *COLUMNS))
+        day = on.date()
+        filters_by_term = _resolve_filters_by_term(history, _terms_of_day(history, cluster, term, day), filters)
+        rows = _day_meeting_rows(history, filters_by_term, day)
+        notes = _day_closure_notes(history, filters_by_term, filters, day)
+        _print_week(rows, notes, output, ("date", "term", *COLUMNS))
         return
     term_name = default_term(cluster, history) if term is None else term
     rows, notes = _week_rows_and_notes(history, term_name, filters, None if whole_term else viewed_day(history, at))
@@ -245,18 +251,27 @@ def _terms_of_day(history: RequestHistory, cluster: ClusterOptions, term: str | 
     return [term]
 
 
-def _day_meeting_rows(
-    history: RequestHistory, terms: Sequence[str], typed_filters: TimetableFilters, day: date
-) -> list[dict[str, Any]]:
-    """Return the rows of a date's meetings. Raise OperationError if no term knows the room, building or program."""
-    rows, errors = [], []
+def _resolve_filters_by_term(
+    history: RequestHistory, terms: Sequence[str], typed_filters: TimetableFilters
+) -> dict[str, TimetableFilters]:
+    """Return the filters of each term that knows the room, building and program. Raise OperationError if none does."""
+    filters_by_term, errors = {}, []
     for term in terms:
-        catalog = history.terms[term].catalog
         try:
-            filters = resolve_filters(history, term, catalog.rooms, typed_filters)
+            filters_by_term[term] = resolve_filters(history, term, history.terms[term].catalog.rooms, typed_filters)
         except UnknownName as error:
             errors.append(error)
-            continue
+    if not filters_by_term:
+        raise OperationError(str(errors[0]), USAGE)
+    return filters_by_term
+
+
+def _day_meeting_rows(
+    history: RequestHistory, filters_by_term: Mapping[str, TimetableFilters], day: date
+) -> list[dict[str, Any]]:
+    rows = []
+    for term, filters in filters_by_term.items():
+        catalog = history.terms[term].catalog
         mask = _selected_room_mask(catalog, filters)
         rooms = {room.id: room for room, bits in zip(catalog.rooms, catalog.bits, strict=True) if bits & mask}
         for meeting in PlacementQuery(history, term).meetings_on(day):
@@ -264,6 +279,18 @@ def _day_meeting_rows(
             is_selected = program is None or program in program_names(section.program, section.fit)
             if is_selected and (meeting.room in rooms or not (filters.room or filters.building)):
                 rows.append(dated_meeting_row(history, term, meeting, rooms.get(meeting.room or "")))
-    if len(errors) == len(terms):
-        raise OperationError(str(errors[0]), USAGE)
     return sorted(rows, key=itemgetter("start", "end"))
+
+
+def _day_closure_notes(
+    history: RequestHistory, filters_by_term: Mapping[str, TimetableFilters], typed_filters: TimetableFilters, day: date
+) -> Sequence[str]:
+    """Describe a date's closures of the selected rooms. A program alone selects no rooms."""
+    rooms_by_term = None
+    if typed_filters.room or typed_filters.building:
+        rooms_by_term = {
+            term: _selected_room_mask(history.terms[term].catalog, filters) for term, filters in filters_by_term.items()
+        }
+    elif typed_filters.program:
+        return []
+    return list(closure_events_in_words(closures_on(history, day, rooms_by_term), get_translations("en")))
