@@ -63,6 +63,7 @@ class ExternalLogBackup(BackupRole):
         self.heard_us = now_us
         self.primary_head_seq = beacon.commit_seq
         node.last_ts_us = max(node.last_ts_us, beacon.ts_us)
+        node.known_log_time.record_beacon(beacon.ts_us, now_us)
         self._advance_log_time(beacon)
         self._record_if_caught_up(now_us)
 

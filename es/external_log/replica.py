@@ -42,7 +42,18 @@ from es.log.base import EventLog
 from es.machine import Machine
 from es.replication.clock_reading import ClockReading
 from es.replication.fold import Fold
-from es.replication.messages import ENGINE, Ack, Batches, Beacon, Leaving, Message, Outdated, Register, sorted_members
+from es.replication.messages import (
+    ENGINE,
+    Ack,
+    Batches,
+    Beacon,
+    Leaving,
+    Message,
+    Outdated,
+    Register,
+    WallClock,
+    sorted_members,
+)
 from es.replication.replica import Replica
 from es.replication.timing import Timing
 
@@ -152,6 +163,8 @@ class ExternalLogReplica(Replica):
                 self._on_beacon(message, sender, now)
             case Leaving(_, epoch) if backup_role is not None and (epoch, sender) == (node.epoch, backup_role.primary):
                 backup_role.is_left = True
+            case WallClock():
+                super()._dispatch(message, sender, now)
             case _:
                 node.count_ignored("not for a data node")
 

@@ -150,6 +150,7 @@ class BackupRole:
         self.disconnected_us = None
         self.is_idle = node.is_idle_at(beacon)
         node.beacon_ts_us = beacon.ts_us
+        node.known_log_time.record_beacon(beacon.ts_us, now_us)
         self.primary_head_seq = beacon.head_seq
         head = node.chain.head
         if beacon.head_seq <= head.seq:

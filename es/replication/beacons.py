@@ -35,6 +35,7 @@ class BeaconSender:
         assert node.register is not None
         self.stamp = self.next_stamp(now_us)
         self._last_beacon = Beacon(node.register, head.seq, head.hash, node.commit_seq, log_time_us, self.stamp)
+        node.known_log_time.record_beacon(log_time_us, now_us)
         node.out.append(EmitBeacon(self._last_beacon))
 
     def schedule_next(self, now: ClockReading) -> None:

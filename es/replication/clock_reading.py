@@ -12,7 +12,7 @@ class ClockReading(NamedTuple):
     """A simultaneous reading of the boot clock and the wall clock, in microseconds.
 
     `boot_us` is CLOCK_BOOTTIME, which is monotonic and includes time spent suspended. All timeouts use it. `wall_us`
-    counts from the Unix epoch. A new primary starts its batch timestamps from it (R13), and a backup uses it to tell
+    counts from the Unix epoch. A primary keeps its batch timestamps close to it (R13), and a backup uses it to tell
     new events from those written before it started.
     """
 

@@ -16,6 +16,7 @@ from es.replication.clock_reading import ClockReading
 from es.replication.digests import SNAPSHOT_INTERVAL_US, digest_interval_us, is_snapshot_due
 from es.replication.effects import WITNESS, Committed, Effect, PersistWrite, SendMessage
 from es.replication.fold import Fold
+from es.replication.known_log_time import KnownLogTime
 from es.replication.messages import (
     NO_LEASE_SUFFIX,
     Beacon,
@@ -85,6 +86,7 @@ class DataNode:
         life: A unique id for this run of the process.
         last_ts_us: The latest known log time, from the last batch or a later beacon of the primary (R13).
         beacon_ts_us: The time in this epoch's last beacon, even if this node lacks the batches before it.
+        known_log_time: The log time that this node would continue as primary (R13).
         min_copies: How many servers must store a result before this node, as primary, confirms it (R20).
         witness_said_us: The witness's timestamp on the latest reply that this process has received from it.
         has_left: Whether this process is shutting down and has stopped sending to other data nodes (R12).
@@ -122,6 +124,7 @@ class DataNode:
         self.promised = max(known_epoch, int.from_bytes(stored_promise, "big") if stored_promise is not None else 0)
         self.last_ts_us = self.chain.head.ts_us
         self.beacon_ts_us = 0
+        self.known_log_time = KnownLogTime()
         self.witness_said_us: int | None = None
         self.witness_requests = OutstandingRequests()
         self.out: list[Effect] = []
@@ -270,6 +273,8 @@ class DataNode:
         # A deposed primary's clock may have been ahead of its successor's, which would shorten the next outage (R13).
         if register.primary != self.me and not self._keeps_same_primary(register):
             self.last_ts_us = self.chain.head.ts_us  # discard the deposed primary's log time, even if it is our own
+        if register.primary != self.me:
+            self.known_log_time.forget_switchover()
         self.beacon_ts_us = 0
         self.register = register
         self.promised = max(self.promised, register.epoch)

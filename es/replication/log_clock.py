@@ -27,8 +27,8 @@ STEP_AFTER_US = 60_000_000
 class LogClock:
     """The clock that timestamps a primary's batches (R13).
 
-    It reads the wall clock once, at the start, and then advances with the monotonic boot clock. If the two come to
-    differ, the primary corrects it gradually with `slow_down` and `step_forward`. It never runs backwards.
+    It starts from the previous primary's log time, and advances with the monotonic boot clock. If it differs from the
+    wall clock, the primary corrects it gradually with `slow_down` and `step_forward`. It never runs backwards.
     """
 
     anchor_boot_us: int
@@ -41,9 +41,17 @@ class LogClock:
         self._last_read_us = self._last_in_sync_us = self.anchor_boot_us
 
     @classmethod
-    def start(cls, last_ts_us: int, now: ClockReading) -> LogClock:
-        """Return a clock anchored at the wall clock time, or just after `last_ts_us` if that is later."""
-        return cls(now.boot_us, max(last_ts_us + 1, now.wall_us), now.wall_us - now.boot_us)
+    def start(cls, last_ts_us: int, now: ClockReading, known_ts_us: int | None = None) -> LogClock:
+        """Return a clock that continues log time `known_ts_us`, or starts at the wall clock if that is None.
+
+        In either case, it starts after `last_ts_us`.
+        """
+        # Beacons arrive with a delay, so a wall clock that is only slightly later is the better estimate.
+        if known_ts_us is None or 0 <= now.wall_us - known_ts_us <= CLOCK_JUMP_US:
+            start_us = now.wall_us
+        else:
+            start_us = known_ts_us
+        return cls(now.boot_us, max(last_ts_us + 1, start_us), now.wall_us - now.boot_us)
 
     def ts_us(self, now: ClockReading) -> int:
         """Return the log time at `now`."""

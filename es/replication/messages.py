@@ -267,6 +267,15 @@ class Leaving(NamedTuple):
     member: Member
 
 
+class WallClock(NamedTuple):
+    """Primary → successor: the primary's wall clock, sent in a switchover if log time is behind it (R13)."""
+
+    cluster_id: str
+    epoch: int
+    member: Member
+    wall_us: int
+
+
 class Registered(NamedTuple):
     """Witness → server: the current membership record, sent in reply to every request.
 
@@ -333,6 +342,7 @@ Message: TypeAlias = (
     | Granted
     | CompareAndSwap
     | Leaving
+    | WallClock
     | Registered
     | Challenge
     | Unregistered
@@ -353,7 +363,7 @@ def sender_of(message: Message) -> str | None:
         return message.register.primary.node
     if isinstance(message, Ack | BeaconAck | Fetch | Heartbeat | Prevote | CompareAndSwap | Leaving):
         return message.member.node
-    if isinstance(message, Unregistered | RebuildAnswer):
+    if isinstance(message, WallClock | Unregistered | RebuildAnswer):
         return message.member.node
     if isinstance(message, StateDigest):
         return message.node
@@ -470,6 +480,7 @@ _SCHEMA: dict[str, tuple[type[Any], tuple[_Check, ...]]] = {
         (_parse_name, _parse_number, _parse_member, _parse_member, _parse_members, _parse_run_id, _parse_number),
     ),
     "leaving": (Leaving, (_parse_name, _parse_number, _parse_member)),
+    "wall-clock": (WallClock, (_parse_name, _parse_number, _parse_member, _parse_number)),
     "registered": (Registered, (_parse_register, _parse_number)),
     "challenge": (Challenge, (_parse_name, _parse_name)),
     "unregistered": (Unregistered, (_parse_name, _parse_member, _parse_name, _parse_number, _parse_number)),

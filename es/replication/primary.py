@@ -76,7 +76,7 @@ class PrimaryRole:
     def __init__(self, node: DataNode, now: ClockReading, cause: str, silence_us: int, promote_began_us: int) -> None:
         assert node.fold.seq == node.chain.head.seq, "a primary must have applied its whole log"
         self.node = node
-        self.clock = LogClock.start(node.last_ts_us, now)
+        self.clock = LogClock.start(node.last_ts_us, now, node.known_log_time.estimate_us(now.boot_us))
         self._application_runner = ApplicationRunner(node)
         self.open_batch: BatchBuilder | None = None
         self.flights: deque[InFlightBatch] = deque()

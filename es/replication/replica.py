@@ -22,6 +22,7 @@ from es.replication.data_node import DataNode
 from es.replication.effects import Effect, Halt, Refusal, RoleChanged
 from es.replication.fold import Fold
 from es.replication.in_sync_set import members_to_claim
+from es.replication.log_clock import CLOCK_JUMP_US
 from es.replication.messages import (
     Ack,
     Batches,
@@ -43,6 +44,7 @@ from es.replication.messages import (
     Registered,
     RolledBack,
     Unregistered,
+    WallClock,
     sorted_members,
 )
 from es.replication.primary import PrimaryRole
@@ -406,6 +408,9 @@ class Replica:
                     self.leading.tracker.has_excluded_backup = True
             case Leaving():
                 self._on_leaving(message, sender, now)
+            case WallClock(_, epoch):
+                if self._backup_role_for(epoch, sender):
+                    self.node.known_log_time.record_switchover(message.wall_us, now)
             case Granted():
                 self._on_prevote_granted(message, now)
             case Challenge():
@@ -554,11 +559,19 @@ class Replica:
     def _step_down(self, successor: str, now: ClockReading) -> None:
         """Stop acting as primary, then notify the successor, which takes over at once (R11)."""
         node = self.node
+        self._send_wall_clock_if_behind(successor, now)
         self._change_role("handed over the primary role")
         self.leading = None
         node.discard_uncommitted_state()
         self.following = self._backup_factory(node, now.boot_us)
         self._send_leave_notice(successor)
+
+    def _send_wall_clock_if_behind(self, successor: str, now: ClockReading) -> None:
+        """Let the successor correct log time at once, if it is behind and an operator asked for this handover (R13)."""
+        node = self.node
+        assert self.leading is not None
+        if not self._is_exiting and self.leading.clock.skew_us(now) < -CLOCK_JUMP_US:
+            node.send_to_peer(successor, WallClock(node.cluster_id, node.epoch, node.me, now.wall_us))
 
     def _awaits_successor(self, now: ClockReading) -> bool:
         """Return whether this node has announced a handover in this epoch and is waiting for a successor (R11).

@@ -10,6 +10,7 @@ import random
 from collections.abc import Callable, Sequence
 from typing import Any, Final, NamedTuple, Protocol
 
+from es.codec import Batch
 from es.log.base import EventLog
 from es.log.snapshot import SnapshotUnusable, restore_copy
 from es.machine import Machine
@@ -31,11 +32,13 @@ from es.replication.effects import (
 from es.replication.messages import (
     Ack,
     Batches,
+    Beacon,
     BeaconAck,
     Fetch,
     Member,
     Message,
     Register,
+    WallClock,
     pack,
     sorted_members,
     unpack,
@@ -48,6 +51,7 @@ from es.testing.checker import InvariantChecker, InvariantViolation, RegisterReb
 from es.testing.disk import CorruptibleLog, SimulatedDisk
 from es.testing.fault_profile import FaultProfile
 from es.testing.lease_replica import LeaseReplica
+from es.testing.takeover_time import TakeoverTimeCheck
 from es.testing.world import SimulatedWorld, random_between
 
 CLUSTER_ID = "simulated"
@@ -100,7 +104,17 @@ class PendingRegisterWrite(NamedTuple):
 class SimulatedNode:
     """A simulated data node: a process that runs a replica, and a disk that survives restarts."""
 
-    __slots__ = ("disk", "flush_planned", "heard", "lives", "name", "paused_until_us", "promised", "replica")
+    __slots__ = (
+        "disk",
+        "flush_planned",
+        "heard",
+        "lives",
+        "log_times",
+        "name",
+        "paused_until_us",
+        "promised",
+        "replica",
+    )
 
     def __init__(self, name: str) -> None:
         self.name = name
@@ -114,6 +128,7 @@ class SimulatedNode:
         """The replica's promised epoch, as last reported to the checker."""
         self.heard: set[Member] = set()
         """Followers from which this node has received a current-epoch message since it last started."""
+        self.log_times = TakeoverTimeCheck()
 
     @property
     def log(self) -> CorruptibleLog:
@@ -227,7 +242,14 @@ class SimulatedCluster(SimulatedWorld):
             return
         if isinstance(message, Ack | BeaconAck | Fetch) and message.epoch == node.replica.node.epoch:
             node.heard.add(message.member)
-        self._run_effects(node, node.replica.step(self._encode_and_decode(message), sender, self.clock(node.name)))
+        if isinstance(message, Beacon):
+            node.log_times.record(message.ts_us, self.clock_read_at_us(name))
+        elif isinstance(message, WallClock):
+            node.log_times.record(min(message.wall_us, self.clock(name).wall_us), self.clock_read_at_us(name))
+        effects = node.replica.step(self._encode_and_decode(message), sender, self.clock(name))
+        if node.replica.node.beacon_ts_us:
+            node.log_times.has_known_primary = True
+        self._run_effects(node, effects)
 
     def _encode_and_decode(self, message: Message) -> Message:
         """Return a message as its receiver gets it.
@@ -310,6 +332,7 @@ class SimulatedCluster(SimulatedWorld):
             node.log, self.machines(), self.timing, self.clock(node.name), None, self.min_copies
         )
         node.heard = set()
+        node.log_times = TakeoverTimeCheck()
         self._tick_and_reschedule(node, node.lives)
 
     def _tick_and_reschedule(self, node: SimulatedNode, run_number: int) -> None:
@@ -389,9 +412,25 @@ class SimulatedCluster(SimulatedWorld):
             if recent_batch.data is frame.batch
         )
         self.checker.on_batch(batch, self.clock_read_at_us(node.name))
+        self._check_log_time(node, batch)
         self._send_to_servers(node, frame)
 
+    def _check_log_time(self, node: SimulatedNode, batch: Batch) -> None:
+        assert node.replica is not None
+        primary_role = node.replica.leading
+        read_us = self.clock_read_at_us(node.name)
+        if primary_role is not None and primary_role.first_epoch == batch.epoch and batch.first_seq > 1:
+            previous_batch = node.replica.node.chain.batch_at(batch.first_seq - 1)
+            if previous_batch is not None and previous_batch.epoch < batch.epoch:
+                node.log_times.check(node.name, batch, previous_batch.ts_us, read_us)
+        node.log_times.record(batch.ts_us, read_us)
+        node.log_times.own_epoch = batch.epoch
+
     def _emit_beacon(self, node: SimulatedNode, effect: EmitBeacon) -> None:
+        # A new primary's first beacon precedes the batch that is checked, so it must not widen the permitted range.
+        if effect.beacon.register.epoch == node.log_times.own_epoch:
+            node.log_times.record(effect.beacon.ts_us, self.clock_read_at_us(node.name))
+            node.log_times.has_known_primary = True
         self._send_to_servers(node, effect.beacon)
 
     def _send_to_servers(self, node: SimulatedNode, message: Message) -> None:

@@ -403,14 +403,16 @@ DIRECTED: dict[str, str] = {
 > run 2000
 """,
     "time of a deposed primary": """
-# A backup takes over late while the wall clock is wrong, so its log time lags behind the isolated old primary's. When
-# the old primary leads again with a correct clock, it measures the outage from its successor's time (R13).
+# A backup restarts and takes over while the wall clock is wrong, so its log time lags behind the isolated primary's.
+# When the old primary leads again, it measures the outage from its successor's time (R13).
 > run 1000
 > jump -3600000
 > cut a b
 > cut a w
-> pause b 5000
-> run 6500
+> crash b
+> run 5000
+> restart b
+> run 1500
 > credit x 1 at a
 > run 20
 > mend
@@ -418,6 +420,13 @@ DIRECTED: dict[str, str] = {
 > jump 3600000
 > crash b
 > await a 3000
+""",
+    "takeover by wall clock": """
+# A backup whose wall clock is nine days ahead takes over, and continues the primary's log time (R13).
+> run 1000
+> jump 777600000 b
+> crash a
+> await b 1000
 """,
     "reads after handing over": """
 # A primary stops serving reads when it hands over, because its successor does not wait for the lease (R7, R11).

@@ -18,6 +18,11 @@ SWITCHOVER, ORDERLY_END = LEAVING_KINDS = "switchover", "orderly end"
 GONE = "gone signal"
 """Scheduled by the profile's `gone_every_ms`, so that it can coincide with any fault."""
 
+WRONG_CLOCK = "takeover with a wrong clock"
+"""Scheduled by the profile's `wrong_clock_every_ms`."""
+
+DAY_US = 86_400_000_000
+
 PROMOTING = (Role.PROMISING, Role.CLAIMING, Role.OPENING)
 LOOK_EVERY_US = 700
 """Polling interval, short enough to observe a role that lasts for one fsync."""
@@ -108,12 +113,15 @@ class FaultInjector:
             SWITCHOVER: self._inject_switchover,
             ORDERLY_END: self._shut_down_gracefully,
             GONE: self._signal_primary_gone,
+            WRONG_CLOCK: self._take_over_with_wrong_clock,
         }
         self._schedule_fault()
         if profile.leave_every_ms:
             self._schedule_extra(LEAVING_KINDS, profile.leave_every_ms, random.Random(f"leaving {seed}"))
         if profile.gone_every_ms:
             self._schedule_extra((GONE,), profile.gone_every_ms, random.Random(f"gone {seed}"))
+        if profile.wrong_clock_every_ms:
+            self._schedule_extra((WRONG_CLOCK,), profile.wrong_clock_every_ms, random.Random(f"wrong clock {seed}"))
 
     @property
     def fault_count(self) -> int:
@@ -280,6 +288,19 @@ class FaultInjector:
         by_us = self._fault_random.choice((-1, 1)) * self._fault_random.randint(2_000, 3_600_000) * 1000
         self.cluster.jump_clock(by_us, self._fault_random.choice((None, "a", "b", WITNESS)))
         return 0
+
+    def _take_over_with_wrong_clock(self) -> int | None:
+        """Set the backups' wall clocks wrong by days, crash the primary, and correct them when it restarts."""
+        cluster = self.cluster
+        primaries = cluster.serving_primaries()
+        if not primaries:
+            return None
+        down_us = self._crash_and_restart(primaries[0], 2 * cluster.timing.grace_us + self._random_downtime_us())
+        for backup in sorted(cluster.nodes.keys() - {primaries[0]}):
+            by_us = self._fault_random.choice((-1, 1)) * self._fault_random.randint(1, 30) * DAY_US
+            cluster.jump_clock(by_us, backup)
+            cluster.call_later(down_us, cluster.jump_clock, -by_us, backup)
+        return down_us
 
     # -- switchover and graceful shutdown
 

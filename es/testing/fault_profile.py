@@ -54,6 +54,8 @@ class FaultProfile:
     """The servers that read under a lease, as release 0.4.0 does."""
     min_copies: int = field(default=1, compare=False)
     """The servers' setting (R20). It is no fault, so a profile can equal `CALM` with any value."""
+    wrong_clock_every_ms: int = 0
+    """Mean interval between takeovers by a backup whose wall clock is wrong by days (R13). 0 disables them."""
 
     @property
     def kinds(self) -> tuple[str, ...]:
@@ -87,6 +89,7 @@ class FaultProfile:
             leave_every_ms=0 if seed % 8 != 6 else 700,  # not random: an extra draw would change existing schedules
             gone_every_ms=rng.choice((0, 300, 1_000)),
             lease_servers=("a",) if rng.random() < 0.15 else (),
+            wrong_clock_every_ms=1_500 if seed % 16 == 7 else 0,
         )
 
 

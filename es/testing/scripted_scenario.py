@@ -25,7 +25,7 @@
     > hold Frame a -> b     hold back messages of one type; `release Frame` delivers them, `drop Frame` discards
                             them, and `pass Frame` keeps them held but lets new ones through
     > forge Outdated b -> a 99  forge a message from b that epoch 99 has begun; `forge Beacon`: that b leads it
-    > jump 3600000          move the wall clock forward by an hour
+    > jump 3600000          move the wall clock forward by an hour; `jump 3600000 b` moves only that of b
     > log a Credited        show the events of that type on a node's disk
     > why a                 show why a node is not serving; `why w` shows the lost disks that it needs
     > await a 900           run until a serves; a liveness violation if that takes more than 900 ms
@@ -330,6 +330,8 @@ def _run_command(cluster: ScriptedCluster, words: list[str]) -> None:
             cluster.show_blocked_reason(node)
         case ["jump", ms]:
             cluster.jump_clock(int(ms) * 1_000)
+        case ["jump", ms, node]:
+            cluster.jump_clock(int(ms) * 1_000, node)
         case _:
             if not any(run(cluster, words) for run in (_run_process_command, _run_disk_command, _run_network_command)):
                 raise ValueError(f"unknown command: {' '.join(words)!r}")

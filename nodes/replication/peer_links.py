@@ -26,6 +26,7 @@ from es.replication.messages import (
     Message,
     Mismatch,
     RolledBack,
+    WallClock,
     pack,
     sender_of,
     unpack,
@@ -203,7 +204,7 @@ class PeerLinks:
         once, and without it the successor would wait for the failover timeout.
         """
         if (
-            not isinstance(effect.message, Leaving)
+            not isinstance(effect.message, Leaving | WallClock)
             or effect.node not in self._follower_sessions.keys() & self._peer_sockets.keys()
         ):
             return False

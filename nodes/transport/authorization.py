@@ -33,6 +33,7 @@ from es.replication.messages import (
     RolledBack,
     StateDigest,
     Unregistered,
+    WallClock,
     sender_of,
 )
 from nodes.keys.principals import NODES, Kinds, Principal
@@ -52,14 +53,14 @@ NOTHING: Final[Verbs] = ()
 BETWEEN_NODES: Final[Table] = {
     BATCHES: {"server": NOTHING},
     BEACONS: {"server": NOTHING},
-    REPAIR: {"server": (Ack, BeaconAck, Fetch, Leaving, Outdated, Checkpointed, StateDigest)},
+    REPAIR: {"server": (Ack, BeaconAck, Fetch, Leaving, WallClock, Outdated, Checkpointed, StateDigest)},
     WITNESS: {"server": (Heartbeat, Prevote, CompareAndSwap, Leaving, Checkpointed, Unregistered, RebuildAnswer)},
 }
 
 BACK: Final[Mapping[str, Verbs]] = {
     BATCHES: (Frame,),
     BEACONS: (Beacon,),
-    REPAIR: (Batches, Mismatch, RolledBack, Leaving),
+    REPAIR: (Batches, Mismatch, RolledBack, Leaving, WallClock),
     WITNESS: (Registered, Granted, Checkpointed, Challenge, RebuildChallenge),
 }
 """The message types that a listener may send to a connected server, by socket name."""

@@ -89,6 +89,10 @@ PROMISES: dict[str, tuple[str, ...]] = {
         r"^a logged ClockAnomaly \(36",
         r"^a logged ClockAnomaly \(-72", r"^b logged ClockAnomaly \(36", r"^b logged ClockAnomaly \(-72",
     ),
+    "wrong_clock": (
+        r"^b's wall clock moved by 777600000 ms", B_IS_PRIMARY, r"^b logged OutageExtended \(1000000,\)",
+        r"^> leave b", r"^a logged OutageExtended \(7776\d{8},\)",
+    ),
     "both_die": (
         r"^a crashed", r"^b crashed", r"^client total: b says NOT_ACTIVE", B_IS_PRIMARY,
         r"^client total: b says the total is 5 \(1 copy\)", r"^client total: b says the total is 5 \(2 copies\)",

@@ -16,7 +16,7 @@ from tests.scenarios.promises import PROMISES
 from tests.scenarios.scripts import HERE, SCRIPTS, VOCABULARIES
 
 PAGE = (HERE.parents[1] / "docs/internals/replication.md").read_text(encoding="utf-8")
-FAULTS = 23
+FAULTS = 24
 """The number of rows in the fault table, so that removing a row cannot silently remove its scenarios."""
 
 

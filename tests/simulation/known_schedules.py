@@ -59,6 +59,7 @@ FOUND_AT: dict[str, SeededSchedule | str] = {
     **{name: name for name in TAKEOVER_SCHEDULES},
     "stopping backup not required": "stopping backup not required",
     "witness ignores its rollback": "witness ignores its rollback",
+    "takeover by wall clock": "takeover by wall clock",
     "reads after handing over": "reads after handing over",
     "leaving of an older epoch": "leaving of an older epoch",
     "heir not asked again": "heir not asked again",

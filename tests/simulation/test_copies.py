@@ -37,12 +37,14 @@ def test_one_of_a_pair_restarts_without_waiting_for_the_other():
 
 
 def test_a_takeover_without_the_previous_epochs_first_batch_keeps_holds():
-    # The wall clock jumps, so b's log time starts an hour later. Only b's beacons reach c.
+    # A switchover moves log time an hour ahead, to the wall clocks. Only b's beacons reach c.
     trace = run(
         "application rooms; servers a b c; run 1000; reserve t1 1 0 at a; run 20",
-        "hold Frame b -> c; hold Batches b -> c; hold Beacon b -> c; crash a; jump 3600000; gone a b w; run 200; "
-        "release Beacon; run 20; crash b; await c 1000; accept t1 at c; run 50",
+        "hold Frame b -> c; hold Batches b -> c; hold Beacon b -> c; hold BeaconAck c -> a; jump 3600000; leave a; "
+        "run 20; crash a; run 180; "
+        "release Beacon; run 20; crash b; await c 1000; accept t1 at c; run 50; log c OutageExtended",
     )
+    assert re.search(r"c logged OutageExtended \(3600\d{6},\)", trace)
     assert "c says ACCEPTED" in trace
 
 

@@ -10,6 +10,7 @@ from typing import Any
 from es.replication.backup import BackupRole
 from es.replication.clock_reading import ClockReading
 from es.replication.data_node import DataNode
+from es.replication.known_log_time import KnownLogTime
 from es.replication.messages import NUMBER_END, Beacon, BeaconAck, Granted, Member, Register
 from es.replication.primary import PrimaryRole
 from es.replication.replica import Replica
@@ -96,6 +97,10 @@ def _truncate_and_keep_time(self: DataNode, seq: int) -> None:
     self.last_ts_us = known_us
 
 
+def _ignore_known_log_time(self: KnownLogTime, now_us: int) -> None:
+    """Inject a bug: start log time at the wall clock in every takeover."""
+
+
 SILENCE_MUTANTS: dict[str, Mutant] = {
     "no grace after the own start": Mutant(
         "R5", "a backup skips the grace period after it starts", ((Replica, "__init__", _start_without_grace),)
@@ -149,6 +154,11 @@ SILENCE_MUTANTS: dict[str, Mutant] = {
         "R13",
         "an outage is measured from a deposed primary's log time instead of its successor's",
         ((DataNode, "adopt", _adopt_and_keep_time), (DataNode, "truncate_after", _truncate_and_keep_time)),
+    ),
+    "takeover by wall clock": Mutant(
+        "R13",
+        "a new primary starts log time at its own wall clock",
+        ((KnownLogTime, "estimate_us", _ignore_known_log_time),),
     ),
 }
 """The timing mutants, by name."""

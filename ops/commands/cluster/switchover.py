@@ -30,7 +30,8 @@ ATTEMPTS: Final = 2
 def switchover(directory: Path, config_file: Path | None) -> None:
     """Make another server the primary. Run this on the current primary's machine.
 
-    A primary that receives SIGTERM does the same before it exits.
+    If log time is behind the clocks of both servers, this also corrects it. A primary that receives SIGTERM hands over
+    too, but leaves log time as it is.
 
     \b
     Example:
