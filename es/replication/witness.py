@@ -291,6 +291,5 @@ def _halt_for_rollback(register: Register, message: Heartbeat | Prevote | Compar
     return Halt(
         "ROLLED_BACK",
         f"server {message.member.node} knows epoch {message.epoch}, but the stored register is of epoch "
-        f"{register.epoch}: the witness was restored from an older copy, or its disk lost a write; "
-        "rebuild its register from the servers",
+        f"{register.epoch}: the witness was restored from an older copy, or its disk lost a write",
     )

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable
 from functools import partial
+from urllib.parse import urlsplit
 
 import zmq
 
@@ -56,6 +57,8 @@ class ClientSockets:
         requests = sockets.bind_request_router(context, server.requests, security)
         self._frontend.door = open_listener(authorization.REQUESTS, requests, on_ready=self._on_ready)
         self._listeners.append(self._frontend.door)
+        self.address = urlsplit(sockets.bound_endpoint(requests)).hostname or ""
+        """The address on which clients are served, even if the configuration has a host name."""
 
     def publish(self, now: ClockReading) -> None:
         """Send the heartbeats that are due."""

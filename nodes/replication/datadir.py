@@ -34,6 +34,7 @@ from es.replication.witness import (
 from nodes.config.cluster import ClusterConfig, ConfigError, ServerConfig
 from nodes.process.logs import READING, logger
 from nodes.replication import witness_state_file
+from nodes.replication.witness_advice import witness_remedy
 
 REGISTER_FILE = "register"
 BOOTSTRAP_FILE = "bootstrap"
@@ -98,10 +99,7 @@ def create_data_directories(config: ClusterConfig, *, leaves_unusable: bool = Fa
     if config.engine is not None or _stored_register(config, path) is not None:
         return
     if None in members:
-        raise RegisterMissing(
-            f"{path} is missing, but the servers have a history: stop the servers and run "
-            "`aulario witness --rebuild` to rebuild it from their data"
-        )
+        raise RegisterMissing(f"{path} is missing, but the servers have a history: {witness_remedy(config)}")
     witness_state_file.create(path, _first_register(config, [member for member in members if member]).pack())
 
 

@@ -44,6 +44,7 @@ from nodes.process.exporter import HttpExporter, build_registry
 from nodes.process.jobs import BACKUP_STATUS_FILE, read_job_status
 from nodes.process.logs import logger
 from nodes.process.loop import Loop, read_clock, run_process
+from nodes.process.own_address import AddressWatcher
 from nodes.replication.application import Application, FrontendContext
 from nodes.replication.application_failures import FailureReporter
 from nodes.replication.client_sockets import ClientSockets
@@ -176,6 +177,7 @@ class Server:
             authenticator=authenticator,
             on_ready=self._frontend_guard.on_ready,
         )
+        self._address_watcher = AddressWatcher(self._client_sockets.address, now.boot_us)
         parts = (
             self.replica.node,
             self._peer_links,
@@ -217,6 +219,7 @@ class Server:
         """Publish a heartbeat and do the other periodic work."""
         self._client_sockets.publish(now)
         self._peer_links.tick(now)
+        self._address_watcher.on_turn(now.boot_us)
         self._progress_logger.on_turn(now)
         self._send(self._checkpoint_issuer.on_turn(now, self.replica.node.chain.durable.seq))
         self._send(self._digest_manager.on_turn(now))

@@ -11,7 +11,7 @@ from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily
 from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector
 
-from es.errors import Halted, LogMissing, RemoteProtocolError, WrongCluster
+from es.errors import Halted, LogDamaged, LogMissing, RemoteProtocolError, WrongCluster
 from es.log.directory_lock import DirectoryLock
 from es.replication.bootstrap import Bootstrap
 from es.replication.clock_reading import ClockReading
@@ -32,6 +32,7 @@ from nodes.replication.datadir import load_rebuild_challenge, may_bootstrap, reg
 from nodes.replication.metrics import ignored_messages_metric
 from nodes.replication.register_writer import RegisterWriter
 from nodes.replication.signed_checkpoints.witness import WitnessCheckpoints
+from nodes.replication.witness_advice import witness_remedy
 from nodes.transport import authorization, sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.connection_limits import connection_limits
@@ -45,10 +46,7 @@ SHELL_WHYS: Final = ("malformed", PEER_GONE)
 KEY_CHECK_SLACK_US: Final = 100_000
 """How long a due check of the keys waits for a server's heartbeat to wake the witness, which saves a wake-up."""
 
-MISSING: Final = (
-    "{} is missing: run `aulario witness --rebuild` to rebuild it from the servers, or `aulario init` for a new "
-    "cluster; if the servers are on other machines, run `aulario replace-machine witness` on one of them"
-)
+MISSING: Final = "{path} is missing: for a new cluster, run `aulario init`; otherwise {remedy}"
 
 
 class WitnessProcess(Collector):
@@ -106,9 +104,12 @@ class WitnessProcess(Collector):
         return 0 if self.writer.register is None else self.writer.register.epoch
 
     def _load_register(self) -> Register:
-        stored_state = witness_state_file.load(self._path)
+        try:
+            stored_state = witness_state_file.load(self._path)
+        except LogDamaged as error:
+            raise LogDamaged(f"{error}; {witness_remedy(self._config)}") from None
         if stored_state is None:
-            raise LogMissing(MISSING.format(self._path))
+            raise LogMissing(MISSING.format(path=self._path, remedy=witness_remedy(self._config)))
         register = unpack_register(stored_state)
         cluster_id = self._config.cluster_id
         if register.cluster_id != cluster_id:
@@ -174,7 +175,7 @@ class WitnessProcess(Collector):
                 case SendReply(_, message):
                     self._reply(session, pack(message))
                 case Halt(_, sentence):
-                    raise Halted(f"{self._path}: {sentence}")
+                    raise Halted(f"{self._path}: {sentence}; {witness_remedy(self._config)}")
 
     def _save_register(self, register: Register) -> bool:
         """Store the register, report the outcome to the protocol, and return whether the write succeeded."""
@@ -261,7 +262,7 @@ def run(config: ClusterConfig, *, advice: str = "") -> None:
     each with a one-line message.
     """
     if not config.witness.data.is_dir():
-        raise LogMissing(MISSING.format(config.witness.data))
+        raise LogMissing(MISSING.format(path=config.witness.data, remedy=witness_remedy(config)))
     security = security_of(config, principals.WITNESS)
     lock = DirectoryLock(config.witness.data)
     loop = Loop()

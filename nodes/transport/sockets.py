@@ -28,6 +28,7 @@ import zmq
 
 from es.limits import BATCH_BYTES_MAX, FETCH_BYTES_MAX
 from nodes.keys.principals import WITNESS, Principal
+from nodes.process import own_address
 from nodes.process.errors import BindFailed
 from nodes.process.host_names import FIRST_LOOKUP_S, resolve_endpoint
 from nodes.process.loop import Socket as Socket
@@ -467,6 +468,9 @@ def _bind(socket: Socket, endpoint: str) -> Socket:
                 socket.bind(resolved_endpoint)
                 return socket
             except zmq.ZMQError as error:
+                if error.errno == zmq.EADDRNOTAVAIL:
+                    reason = f"this machine does not have that address; {own_address.REMEDY}"
+                    raise BindFailed(f"cannot listen on {endpoint}: {reason}") from None
                 if error.errno != zmq.EADDRINUSE or time.monotonic() >= deadline_s:
                     raise BindFailed(f"cannot listen on {endpoint}: {error.strerror}") from None
             time.sleep(REBIND_PAUSE_S)

@@ -14,7 +14,8 @@ from nodes.config.cluster import ClusterConfig
 from nodes.config.digests import server_digests, web_digests
 from nodes.keys.allow_list import AllowList
 from nodes.process.disk_space import disk_status
-from nodes.process.host_names import unresolved_names
+from nodes.process.host_names import address_of, unresolved_names
+from nodes.process.own_address import lacks_address
 from nodes.rooms.outage_reasons import NO_PRIMARY, is_copy_shortage
 from ops.cluster.status_polling import (
     Plain,
@@ -35,7 +36,7 @@ def observe_locally(config: ClusterConfig, directory: Path | None, cluster_optio
     `cluster_option` selects this cluster in suggested commands. `directory` is None if that option is `--config`.
     """
     machines: list[Plain] = []
-    own_machine, own_disk = None, None
+    own_machine, own_disk, own_address = None, None, None
     for machine in list_machines(config):
         processes = machine.process_names + [f"web-{server.name}" for server in machine.servers]
         machines.append({"name": machine.name, "host": machine.host, "processes": processes})
@@ -47,6 +48,7 @@ def observe_locally(config: ClusterConfig, directory: Path | None, cluster_optio
             if own_machine is None and data.exists():
                 own_machine = machine.name
                 own_disk = disk_status(data)
+                own_address = address_of(machine.host)
     machines[0]["processes"] += [part.name for part in config.parts]
 
     allow_list = AllowList(config.keys)
@@ -60,6 +62,7 @@ def observe_locally(config: ClusterConfig, directory: Path | None, cluster_optio
         "key_digests": dict(allow_list.digests),
         "allowed_keys": allow_list.process_keys(),
         "unresolved_names": unresolved_names(),
+        "lost_address": own_address if own_address is not None and lacks_address(own_address) else None,
         "restore_age_s": _seconds_since_restore(directory),
     }
     return {"machines": machines, "observer": observer}

@@ -88,6 +88,18 @@ def find_unresolved_names(cluster: Observations) -> Iterator[DetectedCause]:
         yield DetectedCause(problem, machine, step, explained_processes=affected, is_warning=not affected)
 
 
+def find_lost_address(cluster: Observations) -> Iterator[DetectedCause]:
+    """Yield a cause if the observer's machine lacks its configured address. No other machine can know that."""
+    address, machine = cluster.observer.get("lost_address"), cluster.observer["machine"]
+    if address is None:
+        return
+    labels = cluster.processes_on(machine)
+    # If a process answers at that address, the observer is another machine with a copy of the directory.
+    if cluster.answering_processes.isdisjoint(labels):
+        problem = Text("address_lost", machine=machine, address=address)
+        yield DetectedCause(problem, machine, [Text("restore_address")], explained_processes=labels)
+
+
 def find_missing_processes(cluster: Observations) -> Iterator[DetectedCause]:
     """Yield a cause for each machine on which a process does not answer."""
     missing = cluster.group_by_machine(

@@ -135,4 +135,7 @@ def find_clock_skew(cluster: Observations) -> Iterator[DetectedCause]:
         skew_s = server["clock_skew_s"] or 0
         if abs(skew_s) > SKEW_S_MAX:
             problem = Text("clock_behind" if skew_s > 0 else "clock_ahead", process=label, seconds=round(abs(skew_s)))
-            yield DetectedCause(problem, None, [Text("synchronize_clocks")], is_warning=True)
+            steps = [Text("synchronize_clocks")]
+            if skew_s < 0 and label == cluster.primary and cluster.can_fail_over:
+                steps.append(Text("switch_over_to_correct", option=cluster.observer["cluster_option"]))
+            yield DetectedCause(problem, None, steps, is_warning=True)

@@ -25,6 +25,7 @@ CAUSE_FINDERS: Final = (
     mismatch_causes.find_different_room_lists,
     mismatch_causes.find_different_allow_lists,
     process_causes.find_unresolved_names,
+    process_causes.find_lost_address,
     process_causes.find_missing_processes,
     process_causes.find_blocked_links,
     replication_causes.find_failing_witness_disk,
