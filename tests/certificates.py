@@ -12,6 +12,7 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
+VALIDITY_DAYS = 365
 _AUTHORITY_KEY = ec.generate_private_key(ec.SECP256R1())
 _AUTHORITY_NAME = x509.Name.from_rfc4514_string("CN=Test authority")
 _AUTHORITY_USAGE = x509.KeyUsage(
@@ -27,10 +28,11 @@ _AUTHORITY_USAGE = x509.KeyUsage(
 )
 
 
-def _sign(subject, key, days, extensions):
+def _sign(subject, key, days, extensions, signing_key=_AUTHORITY_KEY):
     expires = datetime.now(UTC) + timedelta(days=days)
+    valid_from = expires - timedelta(days=VALIDITY_DAYS)
     builder = x509.CertificateBuilder(
-        _AUTHORITY_NAME, subject, key.public_key(), x509.random_serial_number(), expires - timedelta(days=365), expires
+        _AUTHORITY_NAME, subject, key.public_key(), x509.random_serial_number(), valid_from, expires
     )
     key_identifiers = [
         x509.SubjectKeyIdentifier.from_public_key(key.public_key()),
@@ -38,7 +40,7 @@ def _sign(subject, key, days, extensions):
     ]
     for extension in (*extensions, *key_identifiers):
         builder = builder.add_extension(extension, critical=isinstance(extension, x509.BasicConstraints))
-    return builder.sign(_AUTHORITY_KEY, hashes.SHA256())
+    return builder.sign(signing_key, hashes.SHA256())
 
 
 AUTHORITY = _sign(
@@ -46,12 +48,16 @@ AUTHORITY = _sign(
 )
 
 
-def write_certificate(directory, *hosts, days=90, encryption=None) -> x509.Certificate:
-    """Write rooms.pem, with its issuer, and rooms.key to `directory`, and return the certificate."""
+def write_certificate(directory, *hosts, days=90, encryption=None, is_trusted=True) -> x509.Certificate:
+    """Write rooms.pem, with its issuer, and rooms.key to `directory`, and return the certificate.
+
+    It expires in `days`, after a validity of `VALIDITY_DAYS`.
+    """
     key = ec.generate_private_key(ec.SECP256R1())
     names = [x509.IPAddress(ip_address(host)) if host[0].isdigit() else x509.DNSName(host) for host in hosts]
     extensions = [x509.SubjectAlternativeName(names)] if names else []
-    certificate = _sign(x509.Name.from_rfc4514_string("CN=Rooms"), key, days, extensions)
+    signing_key = _AUTHORITY_KEY if is_trusted else key
+    certificate = _sign(x509.Name.from_rfc4514_string("CN=Rooms"), key, days, extensions, signing_key)
     directory.mkdir(exist_ok=True)
     (directory / "rooms.pem").write_bytes(certificate.public_bytes(Encoding.PEM) + AUTHORITY.public_bytes(Encoding.PEM))
     key_pem = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, encryption or NoEncryption())

@@ -19,6 +19,7 @@ class Certificate(NamedTuple):
 
     context: ssl.SSLContext
     names: list[str]
+    valid_from: datetime
     expires: datetime
 
     def is_valid_for(self, host: str) -> bool:
@@ -53,7 +54,8 @@ def load_certificate(path: Path, key_path: Path, host: str | None = None) -> Cer
         context.load_cert_chain(path, key_path, password="")  # without a password, OpenSSL might prompt for one
     except OSError as error:
         raise ConfigError("", f"could not use {path}: {error.strerror}; get a new certificate") from None
-    certificate = Certificate(context, _subject_alternative_names(leaf, path), leaf.not_valid_after_utc)
+    names = _subject_alternative_names(leaf, path)
+    certificate = Certificate(context, names, valid_from=leaf.not_valid_before_utc, expires=leaf.not_valid_after_utc)
     if host is not None and not certificate.is_valid_for(host):
         remedy = "get one that is, or set this server's web_host in aulario.toml"
         raise ConfigError("", f"{path} is not valid for {host}, only for {', '.join(certificate.names)}; {remedy}")

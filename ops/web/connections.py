@@ -89,7 +89,7 @@ class HttpConnectionLimiter:
     def __init__(self, **protocol_arguments: Any) -> None:
         self._loop = asyncio.get_running_loop()
         self._protocol_arguments = protocol_arguments
-        self._listeners: dict[socket.socket, ssl.SSLContext | None] = {}
+        self._listeners: dict[socket.socket, Callable[[], ssl.SSLContext] | None] = {}
         self._handshakes: set[asyncio.Task[None]] = set()
         self._connections: OrderedDict[socket.socket, _HttpConnection] = OrderedDict()
         """The least recently active connection comes first."""
@@ -98,10 +98,11 @@ class HttpConnectionLimiter:
         self._connections_max = min(CONNECTIONS_MAX, files_max * 3 // 4)  # answering needs files too
         SSLProtocol.max_size = _TLS_BUFFER_BYTES
 
-    def serve(self, listener: socket.socket, tls: ssl.SSLContext | None = None) -> None:
+    def serve(self, listener: socket.socket, get_tls_context: Callable[[], ssl.SSLContext] | None = None) -> None:
+        """Accept connections. For HTTPS, `get_tls_context` is called for each of them."""
         listener.setblocking(False)
         listener.listen(_BACKLOG)
-        self._listeners[listener] = tls
+        self._listeners[listener] = get_tls_context
         self._resume_accepting(listener)
 
     def close(self) -> None:
@@ -138,7 +139,9 @@ class HttpConnectionLimiter:
                 self._loop.call_later(0.1, self._resume_accepting, listener)
                 return
             if len(self._connections) < self._connections_max or self._close_oldest_idle():
-                self._add(_ClientSocket(fileno=accepted.detach()), self._listeners[listener])
+                get_tls_context = self._listeners[listener]
+                tls = get_tls_context() if get_tls_context else None
+                self._add(_ClientSocket(fileno=accepted.detach()), tls)
             else:
                 accepted.close()
 

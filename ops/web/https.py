@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from ipaddress import ip_address
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from nodes.config.cluster import HOST, ClusterConfig, ConfigError, http_address
 from nodes.config.web_interfaces import WebInterfaceConfig, spans_machines
@@ -19,11 +19,18 @@ from ops.cluster.diagnosis.process_causes import CERTIFICATE_WARNING_S
 from ops.cluster.listen_address import LOOPBACK, IpAddress, open_listener
 from ops.config.certificate import load_certificate
 
+CLOCK_SKEW_S: Final = 5
+"""How far a proxy's clock may be behind this machine's."""
+
 
 class ReloadingCertificate:
     """A certificate that follows its files, so that a renewal needs no restart.
 
     While the files are unusable, for example when only one has been replaced, the previous certificate stays in use.
+
+    nginx resumes a TLS session even if it rejected the session's certificate, and then repeats the rejection. Only the
+    context that created a session can resume it, so the context is replaced whenever a rejection may be outdated: when
+    the files change, and when the certificate becomes valid.
     """
 
     def __init__(self, path: Path, key_path: Path, host: str | None) -> None:
@@ -36,9 +43,15 @@ class ReloadingCertificate:
         self._current = load_certificate(path, key_path, host)
         self._error: str | None = None
         self._job = JobStatus(last_success_s=time.time())
-        self.names = self._current.names
-        self.context = self._current.context
-        self.context.sni_callback = self._select_context  # also called if the client sends no server name
+        self._was_premature = self._is_premature()
+
+    def names(self) -> list[str]:
+        return self._current.names
+
+    def context(self) -> ssl.SSLContext:
+        """Return the context for a new connection. An SNI callback would keep the first context's sessions."""
+        self._reload_if_changed()
+        return self._current.context
 
     def status(self) -> dict[str, Any]:
         self._reload_if_changed()
@@ -56,14 +69,15 @@ class ReloadingCertificate:
             self._job.record_error(f"{self._path} is valid only until {self._current.expires.date()}")
         return self._job
 
-    def _select_context(self, connection: ssl.SSLSocket | ssl.SSLObject, _name: str | None, _context: object) -> None:
-        self._reload_if_changed()
-        connection.context = self._current.context
+    def _is_premature(self) -> bool:
+        """Return whether a proxy may still reject the certificate as not yet valid."""
+        return time.time() < self._current.valid_from.timestamp() + CLOCK_SKEW_S
 
     def _reload_if_changed(self) -> None:
         with self._lock:
             contents = self._read_files()
-            if contents == self._contents:
+            has_become_valid = self._was_premature and not self._is_premature()
+            if contents == self._contents and not has_become_valid:
                 return
             self._contents = contents
             try:
@@ -73,6 +87,7 @@ class ReloadingCertificate:
             except ConfigError as error:
                 self._error = error.why
                 self._job.record_error(error.why)
+            self._was_premature = self._is_premature()
 
     def _read_files(self) -> tuple[bytes, bytes] | None:
         try:

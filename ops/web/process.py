@@ -190,9 +190,8 @@ def serve(
     follower = LogFollower(config, interface.name)
     people = UserSessions(config, directory, FollowedGrantLog(config, follower))
     certificate = https.certificate if https else None
-    hosts = [*config.web.hosts, *(certificate.names if certificate else ())]
     parts = _build_apps(directory, config, follower)
-    app, hub = build_asgi_app(parts, people, hosts)
+    app, hub = build_asgi_app(parts, people, config.web.hosts, certificate.names if certificate else list)
     has_peers = spans_machines(config)
     if has_peers:  # a standby serves its first page during a failover, and compiling it would block every request
         compile_templates(parts, directory)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import re
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from ipaddress import ip_address
 from typing import Final
@@ -48,11 +48,15 @@ _HEADERS: Final = {
 }
 
 
-def add_security_middleware(app: ASGIApp, hosts: Iterable[str]) -> ASGIApp:
+def add_security_middleware(
+    app: ASGIApp, hosts: Iterable[str], get_certificate_names: Callable[[], list[str]]
+) -> ASGIApp:
     """Wrap an ASGI application in this module's middleware. `hosts` lists additional accepted host names."""
-    by_name = TrustedHostMiddleware(app, [*HOSTS, *hosts], www_redirect=False)
+    fixed_hosts = [*HOSTS, *hosts]
 
     async def check_host(scope: Scope, receive: Receive, send: Send) -> None:
+        # A renewed certificate may have other names.
+        by_name = TrustedHostMiddleware(app, fixed_hosts + get_certificate_names(), www_redirect=False)
         await (app if _is_addressed_by_ip(scope) else by_name)(scope, receive, send)
 
     return _SecurityMiddleware(check_host)

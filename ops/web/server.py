@@ -145,9 +145,12 @@ class SiteContext:
 
 
 def build_asgi_app(
-    parts: Sequence[WebApp], people: UserSessions, hosts: Iterable[str] = ()
+    parts: Sequence[WebApp],
+    people: UserSessions,
+    hosts: Iterable[str] = (),
+    get_certificate_names: Callable[[], list[str]] = list,
 ) -> tuple[ASGIApp, LiveUpdateHub]:
-    """Return the ASGI application and its live update hub. It accepts the local host names and those in `hosts`."""
+    """Return the ASGI application and its live update hub. It accepts the local and the given host names."""
     site = SiteContext(parts, people)
     exempt_prefixes = [part.own_authentication_path for part in parts if part.own_authentication_path]
     exempt_prefixes += [f"{part.public_path}/" for part in parts if part.public_path]
@@ -188,7 +191,7 @@ def build_asgi_app(
     async def route_to_pages_or_api(scope: Scope, receive: Receive, send: Send) -> None:
         await (api if api and is_api_call(scope) else app)(scope, receive, send)
 
-    return add_security_middleware(route_to_pages_or_api, hosts), site.hub
+    return add_security_middleware(route_to_pages_or_api, hosts, get_certificate_names), site.hub
 
 
 def render_template(request: Request, template: str, status: int = 200, **values: Any) -> HTMLResponse:

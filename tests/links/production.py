@@ -61,6 +61,7 @@ class ProductionCluster:
         self._stack = stack
         self._checkout = checkout
         self._processes = {}
+        self._load_balancers = {}
         self._booking_numbers = count()
         self._proxy_ports = count(4430)
         self._tls = client_context()
@@ -117,7 +118,14 @@ class ProductionCluster:
         site = site.replace("/etc/ssl/certs/ca-certificates.crt", str(self.ca))
         process = self._stack.enter_context(start_nginx(Path(mkdtemp(dir=self._root)), site, "root"))
         self._stack.callback(process.terminate)
-        return FRONT_ADDRESS, port
+        address = FRONT_ADDRESS, port
+        self._load_balancers[address] = process
+        return address
+
+    def stop_load_balancer(self, address: Address) -> None:
+        process = self._load_balancers.pop(address)
+        process.terminate()
+        process.wait(RESPONSE_WITHIN_S)
 
     def wait_until_ready(self) -> str:
         """Wait until every server is in sync and every interface is current, and return the primary's name."""
@@ -217,10 +225,17 @@ def _read_reply(connection):
 
 
 @contextmanager
-def production_cluster(root, profile="slow", checkout=THIS, servers="ab"):
-    """Yield a running cluster. This thread is then on the load balancer's machine."""
+def installed_cluster(root, profile="slow", checkout=THIS, servers="ab"):
+    """Yield a cluster in which no process runs yet. This thread is then on the load balancer's machine."""
     with machines_in(root, profile, checkout.root) as machines, ExitStack() as stack:
         cluster = ProductionCluster(machines, root, stack, checkout, tuple(servers))
         cluster.install()
+        yield cluster
+
+
+@contextmanager
+def production_cluster(root, profile="slow", checkout=THIS, servers="ab"):
+    """Like `installed_cluster`, but with every process running."""
+    with installed_cluster(root, profile, checkout, servers) as cluster:
         cluster.start_all()
         yield cluster

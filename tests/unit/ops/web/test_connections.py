@@ -27,7 +27,7 @@ class Server:
         self.writers, self.requests, self.may_answer = [], asyncio.Queue(), asyncio.Event()
         config = uvicorn.Config(self._app, log_config=None, interface="asgi3", timeout_keep_alive=1_000, ws="none")
         self.limiter = connections.HttpConnectionLimiter(config=config, server_state=ServerState(), app_state={})
-        self.limiter.serve(listener, tls)
+        self.limiter.serve(listener, (lambda: tls) if tls else None)
 
     async def _app(self, scope, receive, send):
         async for chunk in Request(scope, receive).stream():
