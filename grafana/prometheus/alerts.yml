@@ -175,6 +175,29 @@ groups:
           description: "Another web interface serves its users."
           runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#webinterfacemissing"
 
+      # The job of these two alerts exists only with `aulario prometheus --probe`.
+      - alert: PublicAddressDown
+        expr: |
+          max by (cluster, instance) (probe_success{job="aulario-probe"} unless on (cluster, instance) up == 0) == 0
+        for: 15s
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} of cluster {{ $labels.cluster }} is unavailable"
+          description: "People cannot reach the pages or the API. Check the load balancer and its certificate."
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#publicaddressdown"
+
+      - alert: BlackboxExporterMissing
+        expr: |
+          max by (cluster) (up{job="aulario-probe"} == 0)
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The blackbox exporter of cluster {{ $labels.cluster }} does not respond"
+          description: "The public address is not probed, so a failed load balancer would raise no alert."
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#blackboxexportermissing"
+
       - alert: MailDelayed
         expr: |
           max by (cluster) (aulario_mail_oldest_unsent_seconds) > 1800

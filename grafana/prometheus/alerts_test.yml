@@ -419,6 +419,61 @@ tests:
               description: "Pages, the API and feeds are unavailable. `aulario status` names the process or link at fault."
               runbook_url: "docs/operate/troubleshooting.md#nowebinterface"
               summary: "No web interface of cluster c is ready"
+  - name: "PublicAddressDown: two probes fail, then an outage; other probes and a cluster without one are ignored"
+    interval: 5s
+    input_series:
+      - series: 'probe_success{cluster="c", instance="https://rooms.example.edu/status", job="aulario-probe"}'
+        values: "1+0x4 0 0 1+0x4 0+0x11 1+0x6"
+      - series: 'up{cluster="c", instance="https://rooms.example.edu/status", job="aulario-probe"}'
+        values: "1+0x30"
+      - series: 'probe_success{instance="https://library.example.edu", job="blackbox"}'
+        values: "0+0x30"
+      - series: 'up{cluster="other", instance="web-a", job="aulario-web"}'
+        values: "1+0x30"
+    alert_rule_test:
+      - alertname: PublicAddressDown
+        eval_time: 30s
+        exp_alerts: []
+      - alertname: PublicAddressDown
+        eval_time: 75s
+        exp_alerts:
+          - exp_labels:
+              cluster: "c"
+              instance: "https://rooms.example.edu/status"
+              severity: "critical"
+            exp_annotations:
+              description: "People cannot reach the pages or the API. Check the load balancer and its certificate."
+              runbook_url: "docs/operate/troubleshooting.md#publicaddressdown"
+              summary: "https://rooms.example.edu/status of cluster c is unavailable"
+      - alertname: PublicAddressDown
+        eval_time: 2m
+        exp_alerts: []
+  - name: "BlackboxExporterMissing: the exporter stops, and its last result is not taken for an outage"
+    interval: 15s
+    input_series:
+      - series: 'probe_success{cluster="c", instance="https://rooms.example.edu/status", job="aulario-probe"}'
+        values: "1 1 1 0"
+      - series: 'up{cluster="c", instance="https://rooms.example.edu/status", job="aulario-probe"}'
+        values: "1+0x3 0+0x8"
+      - series: 'up{instance="https://library.example.edu", job="blackbox"}'
+        values: "0+0x12"
+    alert_rule_test:
+      - alertname: BlackboxExporterMissing
+        eval_time: 90s
+        exp_alerts: []
+      - alertname: BlackboxExporterMissing
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels:
+              cluster: "c"
+              severity: "warning"
+            exp_annotations:
+              description: "The public address is not probed, so a failed load balancer would raise no alert."
+              runbook_url: "docs/operate/troubleshooting.md#blackboxexportermissing"
+              summary: "The blackbox exporter of cluster c does not respond"
+      - alertname: PublicAddressDown
+        eval_time: 2m
+        exp_alerts: []
   - name: "FacultyMissing and NoFaculty: one faculty stops, then the other, then both return"
     interval: 15s
     input_series:

@@ -22,8 +22,8 @@ PROMETHEUS = GRAFANA / "prometheus"
 ALERT_NAMES = (
     "NoPrimary", "TwoPrimaries", "DigestMismatch", "StateMismatch", "BackupMissing", "NothingCommits", "LagHigh",
     "ClockSkew", "ApplicationErrors",
-    "WitnessMissing", "NoFaculty", "FacultyMissing", "NoWebInterface", "WebInterfaceMissing", "MailDelayed",
-    "JobFailing", "BackupOutdated",
+    "WitnessMissing", "NoFaculty", "FacultyMissing", "NoWebInterface", "WebInterfaceMissing",
+    "PublicAddressDown", "BlackboxExporterMissing", "MailDelayed", "JobFailing", "BackupOutdated",
     "EngineMissing", "FailoverSlow", "FailoverFlapping", "FsyncSlow", "LatencySLO", "Overloaded",
     "LimitReached", "LabsExhausted", "NotEnoughRooms", "ExpirySpike", "AuthRefusals", "StaleEpochWrites", "DiskFilling",
     "NoLockService", "StorageDown", "StoreMissing", "ScreensMissEvents",

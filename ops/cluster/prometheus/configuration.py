@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 
 from nodes.config.cluster import ClusterConfig, http_address
 from nodes.config.web_interfaces import web_interfaces
+from ops.cluster.prometheus.probe import EXPORTER_MODULE, PROBE_INTERVAL_S_MIN, PROBE_JOB, Probe
 from ops.cluster.prometheus.rules import RULE_FILES, SCRAPE_INTERVAL_S
 from ops.cluster.prometheus.yaml_text import Value, render_yaml
 from ops.cluster.status_polling import urls_by_process_name
@@ -50,17 +51,23 @@ def list_scrape_targets(clusters: Sequence[ClusterConfig], *, web: bool = True) 
 
 
 def render_prometheus_yml(
-    clusters: Sequence[ClusterConfig], interval_s: int = SCRAPE_INTERVAL_S, alertmanager: str = "", *, web: bool = True
+    clusters: Sequence[ClusterConfig],
+    interval_s: int = SCRAPE_INTERVAL_S,
+    alertmanager: str = "",
+    *,
+    web: bool = True,
+    probe: Probe | None = None,
 ) -> str:
     """Return `prometheus.yml` for one or more clusters. It expects the rule files in the same directory.
 
-    Every target has the labels `cluster` and `instance` (the process name). `alertmanager` is host:port, or empty.
-    There is no `global` section, so that the jobs behave the same when they are copied into another Prometheus.
+    Every target has the labels `cluster` and `instance` (the process name, or the probed URL). `alertmanager` is
+    host:port, or empty. There is no `global` section, so that the jobs behave the same when they are copied into
+    another Prometheus.
     """
-    document: dict[str, Value] = {
-        "rule_files": RULE_FILES,
-        "scrape_configs": list(_build_scrape_configs(list_scrape_targets(clusters, web=web), interval_s)),
-    }
+    jobs = list(_build_scrape_configs(list_scrape_targets(clusters, web=web), interval_s))
+    if probe is not None:
+        jobs.append(_build_probe_job(probe, interval_s))
+    document: dict[str, Value] = {"rule_files": RULE_FILES, "scrape_configs": jobs}
     if alertmanager:
         document["alerting"] = {"alertmanagers": [{"static_configs": [{"targets": [alertmanager]}]}]}
     return render_yaml(document)
@@ -72,9 +79,19 @@ def _build_scrape_configs(all_targets: Sequence[ScrapeTarget], interval_s: int) 
             {"targets": [":".join(map(str, http_address(target.url)))], "labels": {**target.labels}}
             for target in targets
         ]
-        yield {
-            "job_name": job,
-            "scrape_interval": f"{interval_s}s",
-            "scrape_timeout": f"{min(interval_s, SCRAPE_TIMEOUT_S)}s",
-            "static_configs": groups,
-        }
+        yield _build_job(job, interval_s, groups)
+
+
+def _build_probe_job(probe: Probe, interval_s: int) -> Value:
+    group: Value = {"targets": [probe.exporter], "labels": probe.labels}
+    job = _build_job(PROBE_JOB, max(interval_s, PROBE_INTERVAL_S_MIN), [group])
+    return {**job, "metrics_path": "/probe", "params": {"module": [EXPORTER_MODULE]}}
+
+
+def _build_job(name: str, interval_s: int, groups: Sequence[Value]) -> dict[str, Value]:
+    return {
+        "job_name": name,
+        "scrape_interval": f"{interval_s}s",
+        "scrape_timeout": f"{min(interval_s, SCRAPE_TIMEOUT_S)}s",
+        "static_configs": groups,
+    }

@@ -20,6 +20,7 @@ from es.atomic_files import create_directory, write_file
 from nodes.config.cluster import BASE_PORTS, CHAT, HOST, ClusterConfig
 from nodes.process.parent_death import die_with_parent
 from ops.cluster.prometheus.configuration import render_prometheus_yml
+from ops.cluster.prometheus.probe import EXPORTER_ADDRESS, Probe, parse_exporter_address, parse_probe_url
 from ops.cluster.prometheus.rules import GRAFANA_DIRECTORY, RULE_FILES, render_rules_yml
 from ops.commands.terminal.options import directory_option, parent_option
 from ops.config.directory import config_in_force
@@ -127,14 +128,14 @@ def _require_free_port(port: int) -> None:
 
 
 def write_configuration(
-    directory: Path, clusters: Sequence[ClusterConfig], interval_s: int, *, web: bool = True
+    directory: Path, clusters: Sequence[ClusterConfig], interval_s: int, *, web: bool = True, probe: Probe | None = None
 ) -> Path:
     """Write the configuration and rules to `directory`/prometheus, and return the path of `prometheus.yml`."""
     target = directory / "prometheus"
     create_directory(target)
     for name in RULE_FILES:
         write_file(target / name, render_rules_yml(name, interval_s))
-    write_file(target / "prometheus.yml", render_prometheus_yml(clusters, interval_s, web=web))
+    write_file(target / "prometheus.yml", render_prometheus_yml(clusters, interval_s, web=web, probe=probe))
     return target / "prometheus.yml"
 
 
@@ -149,10 +150,31 @@ def write_configuration(
 )
 @click.option("--chat", is_flag=True, help="Also monitor the cluster's messenger.")
 @click.option("--no-web", is_flag=True, help="Do not monitor the web interfaces.")
+@click.option(
+    "--probe",
+    "probe_url",
+    type=parse_probe_url,
+    metavar="URL",
+    help="Also probe the cluster's public address, such as its load balancer. Needs a running blackbox exporter.",
+)
+@click.option(
+    "--blackbox-exporter",
+    "exporter",
+    type=parse_exporter_address,
+    metavar="HOST:PORT",
+    help=f"The blackbox exporter for --probe.  [default: {EXPORTER_ADDRESS}]",
+)
 @click.option("--write-only", is_flag=True, help="Write the configuration, print its path and exit.")
 @parent_option
 def prometheus(
-    directory: Path, interval_s: int, chat: bool, no_web: bool, write_only: bool, parent: int | None
+    directory: Path,
+    interval_s: int,
+    chat: bool,
+    no_web: bool,
+    write_only: bool,
+    parent: int | None,
+    probe_url: str | None = None,
+    exporter: str | None = None,
 ) -> None:
     """Run Prometheus with a cluster's processes as targets, and Aulario's rules and alerts.
 
@@ -163,19 +185,23 @@ def prometheus(
     Examples:
       aulario prometheus --dir cluster
       aulario prometheus --dir campus --chat
+      aulario prometheus --dir cluster --probe https://rooms.example.edu
       aulario prometheus --dir cluster --interval-s 5 --write-only
     """
+    if exporter is not None and probe_url is None:
+        raise click.UsageError("--blackbox-exporter needs --probe; give the address to probe")
     directory = directory.absolute()
     program = "" if write_only else find_prometheus()
     if parent is not None:
         die_with_parent(parent)
     config = config_in_force(directory)
     clusters = [config, *([config_in_force(directory / CHAT)] if chat else [])]
+    probe = Probe(config.cluster_id, probe_url, exporter or EXPORTER_ADDRESS) if probe_url else None
     if write_only:
-        click.echo(write_configuration(directory, clusters, interval_s, web=not no_web))
+        click.echo(write_configuration(directory, clusters, interval_s, web=not no_web, probe=probe))
         return
     _require_free_port(prometheus_port(config))
-    config_file = write_configuration(directory, clusters, interval_s, web=not no_web)
+    config_file = write_configuration(directory, clusters, interval_s, web=not no_web, probe=probe)
     arguments = [
         program,
         f"--config.file={config_file}",
