@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterator
+from functools import cached_property
 
 from es.name_validation import fold_for_search
 from ops.log.event_criteria import KINDS, EventCriteria
@@ -39,7 +40,7 @@ class EventSelection:
         history, criteria, errors = self.history, self._criteria, {}
         if criteria.person is not None and not self._spellings:
             errors["person"] = translate("log.no_person", name=criteria.person[:60])
-        if criteria.room is not None and self.subject.room not in self.room_names:
+        if criteria.room is not None and self.subject.room not in self._logged_room_names:
             errors["room"] = translate("log.no_room", room=criteria.room[:60])
         if criteria.program is not None and not any(history.search(self.subject.matches_program)):
             errors["program"] = translate("log.no_program", name=criteria.program[:60])
@@ -86,7 +87,19 @@ class EventSelection:
             return str(dict(summary.body)["import_id"])
         return import_of_event(self.history, seq)
 
+    @cached_property
+    def _logged_room_names(self) -> set[str]:
+        """Unlike `room_names`, this includes the rooms that an unused term dropped with its earlier lists."""
+        names = set[str]()
+        for term in self.history.terms.values():
+            for seq in (term.opened_seq, *term.catalog_change_seqs):
+                names.update(term.catalog_at(seq).ids)
+        return names
+
     def _exact_room_name(self, text: str) -> str:
         """Correct the case and accents of a room's name, unless that would be ambiguous."""
-        similar_names = [name for name in self.room_names if fold_for_search(name) == fold_for_search(text)]
-        return similar_names[0] if len(similar_names) == 1 else text
+        for names in (self.room_names, self._logged_room_names):
+            similar_names = [name for name in names if fold_for_search(name) == fold_for_search(text)]
+            if len(similar_names) == 1:
+                return similar_names[0]
+        return text

@@ -74,7 +74,8 @@ class _Reopening:
         self._lifted_closures_by_seq: dict[int, dict[str, Times]] = {}
         ending_times = {room: closed_times.get(room, NEVER) & scope for room in parts}
         for seq, position, _, times, is_closure in reversed(term.closure_changes):
-            if seq <= self._seq and (room := ids[position]) in parts:
+            # A position beyond the catalog belongs to an earlier list, all of whose closures have ended.
+            if seq <= self._seq and position < len(ids) and (room := ids[position]) in parts:
                 if is_closure:
                     self._lifted_closures_by_seq.setdefault(seq, {})[room] = ending_times[room] & times
                 else:
@@ -98,9 +99,12 @@ class _Reopening:
             assert calendar is not None and other_calendar is not None
             closed_times = other.closures_at(self._seq)
             for change in other.closure_changes:
-                remaining_times = closed_times.get(change.room, NEVER) & change.scope if change.closes else NEVER
+                position = other.position_of(other.latest_id(change.room, change.seq))
+                if position is None or not change.closes:
+                    continue
+                remaining_times = closed_times.get(position, NEVER) & change.scope
                 times = other_calendar.convert_to_calendar(remaining_times, calendar) & scope
-                positions = positions_in(translate_room_mask(1 << change.room, other.catalog, term.catalog))
+                positions = positions_in(translate_room_mask(1 << position, other.catalog, term.catalog))
                 rooms = parts & set(term.catalog.names(tuple(positions)))
                 self._lifted_closures += [(change.seq, room, times) for room in rooms if times]
                 for seq, room in product(seqs_by_reason[self._reason_of(change.seq)], rooms):

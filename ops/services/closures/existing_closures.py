@@ -98,4 +98,4 @@ def _closures_in_force(term: TermRoomHistory) -> Iterator[tuple[str, int, Times]
             times_by_seq[seq] &= change.times
     for position, times_by_seq in sorted(times_by_room.items()):
         for seq, times in times_by_seq.items():
-            yield term.catalog.ids[position], seq, times
+            yield term.latest_id(position, seq), seq, times

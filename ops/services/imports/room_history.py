@@ -141,5 +141,4 @@ def _coming_times(booking: Booking, step: BookingStep) -> dict[int, Times]:
 
 def _named_room(booking: Booking) -> int | None:
     name = dict(booking.requirements.origin).get("room")  # parsing the whole origin is slow
-    ids = booking.term.catalog.ids
-    return ids.index(name) if name and name in ids else booking.term.former.get(name or "")
+    return booking.term.position_of(name) if name else None

@@ -255,11 +255,18 @@ class RequestColumns:
         for row in (row for row, seq in enumerate(self.ended) if not seq):
             self._active_row_by_transaction[self._transaction_key(row)] = row
         for term in self.terms.values():
+            if term.former:
+                term.restore_renames(self._first_request_seq(term))
             if term.closed_seq is None and self._has_accounts(term.name):
                 # `rows_of_term` needs `seq`, which the caller sets only afterwards.
                 for row in range(self.row_count_until(term.opened_seq), len(self.decided)):
                     if self.term_of(row) == term.name:
                         self._index_accounts(row)
+
+    def _first_request_seq(self, term: TermRoomHistory) -> int | None:
+        """Return the event of a term's first request, or None if none precedes its last catalog change."""
+        rows = range(self.row_count_until(term.opened_seq), self.row_count_until(term.catalog_change_seqs[-1]))
+        return next((self.decided[row] for row in rows if self.term_of(row) == term.name), None)
 
     def _has_accounts(self, term: str) -> bool:
         return any((parameters.fit or ANY).instructors for _, parameters in self.wishes.parameters_of_term(term))

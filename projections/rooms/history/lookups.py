@@ -283,7 +283,11 @@ class HistoryLookups(RoomOccupants):
     def find_room_id(self, name: str) -> str | None:
         """Return the id of the room with this current or former name. Case and accents matter only between rooms."""
         terms = self.terms.values()
-        ids = {former: term.catalog.ids[position] for term in terms for former, position in term.former.items()}
+        ids = {}
+        for term in terms:
+            for former in term.former:
+                if (position := term.position_of(former)) is not None:
+                    ids[former] = term.catalog.ids[position]
         ids |= {room: room for term in terms for room in term.catalog.ids}
         similar_ids = (room for known, room in ids.items() if fold_for_search(known) == fold_for_search(name))
         return ids.get(name) or next(similar_ids, None)

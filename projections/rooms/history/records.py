@@ -8,11 +8,12 @@ from __future__ import annotations
 from array import array
 from bisect import bisect_right
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
+from functools import lru_cache
 from operator import itemgetter
 from typing import Any, Generic, NamedTuple, TypeVar
 
 from es.codec import Plain
-from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.catalog import Catalog, positions_in
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.placements import Placements
@@ -119,7 +120,10 @@ class AllocationVersion(NamedTuple):
 
 
 class ClosureChange(NamedTuple):
-    """An event that closed or reopened a single room during `scope`, after which the room is closed at `times`."""
+    """An event that closed or reopened a single room during `scope`, after which the room is closed at `times`.
+
+    `room` is a position in the catalog of that time; see `TermRoomHistory.latest_id`.
+    """
 
     seq: int
     room: int
@@ -176,12 +180,15 @@ class TermRoomHistory:
              the request's row, plus one if the room serves as a mobile lab
     moved    for each position, the corrections that affected the room, in order
     shared   the positions of rooms that were ever allocated by the hour
-    former   the positions of renamed rooms, by former name
+    former   the positions that rooms had when they were renamed, by former name
+
+    A term without requests or closed rooms takes a new list in that list's order. The positions in `closure_changes`
+    and `former` may therefore belong to other rooms by now. Resolve them with `latest_id` and `position_of`.
     """
 
     __slots__ = (
-        "_calendars", "_catalogs", "_closed_mask_history", "closed_seq", "closure_changes", "former", "given", "moved",
-        "name", "opened_seq", "shared",
+        "_calendars", "_catalogs", "_closed_mask_history", "_rename_seqs", "closed_seq", "closure_changes", "former",
+        "given", "moved", "name", "opened_seq", "shared",
     )  # fmt: skip
 
     def __init__(self, name: str, catalog: Catalog, opened_seq: int) -> None:
@@ -193,6 +200,8 @@ class TermRoomHistory:
         self.moved: dict[int, list[RoomReassignment]] = {}
         self.shared: set[int] = set()
         self.former: dict[str, int] = {}
+        self._rename_seqs: list[int] = []
+        """The catalog changes that renamed rooms. They keep all positions. A snapshot omits them."""
         self._closed_mask_history = [(opened_seq, 0)]
         self.closure_changes: list[ClosureChange] = []
         self._calendars: list[tuple[int, TermCalendar]] = []
@@ -253,6 +262,17 @@ class TermRoomHistory:
         term._calendars = [(seq, TermCalendar.from_plain(*calendar)) for seq, calendar in calendars]
         return term
 
+    def restore_renames(self, first_request_seq: int | None) -> None:
+        """Find the catalog changes that renamed rooms. In an unused term, other ids mean another order instead."""
+        for seq in self.catalog_change_seqs:
+            has_requests = first_request_seq is not None and first_request_seq < seq
+            if has_requests or self.closures_at(seq - 1):
+                self._record_renames(seq)
+
+    def _record_renames(self, seq: int) -> None:
+        if _new_ids(self.catalog_at(seq - 1), self.catalog_at(seq)):
+            self._rename_seqs.append(seq)
+
     def used_positions(self, row_count: int | None = None) -> list[int]:
         """Return the positions of the rooms that any request has had.
 
@@ -286,7 +306,7 @@ class TermRoomHistory:
 
     @property
     def catalog(self) -> Catalog:
-        """The newest catalog, which also contains the rooms of all earlier ones."""
+        """The newest catalog. It contains every room that a request has had, at the same position."""
         return self._catalogs[-1][1]
 
     @property
@@ -306,7 +326,38 @@ class TermRoomHistory:
 
     def position_of(self, room: str) -> int | None:
         """Return the catalog position of the room with this current or former name, or None if there is none."""
-        return self.catalog.ids.index(room) if room in self.catalog.ids else self.former.get(room)
+        ids = self.catalog.ids
+        name = room if room in ids else self.find_latest_id(room)
+        return ids.index(name) if name in ids else None
+
+    def latest_id(self, position: int, seq: int) -> str:
+        """Return the latest name of the room that had a position after event `seq`. It may no longer be listed."""
+        name = self.catalog_at(seq).ids[position]
+        for rename_seq in self._rename_seqs:
+            if rename_seq > seq:
+                name = _new_ids(self.catalog_at(rename_seq - 1), self.catalog_at(rename_seq)).get(name, name)
+        return name
+
+    def find_latest_id(self, room: str) -> str | None:
+        """Return the latest name of a room in any of the term's catalogs, or None if none has a room of this name."""
+        listing = self._find_last_listing(room)
+        return None if listing is None else self.latest_id(*listing)
+
+    def latest_part_ids(self, position: int, seq: int) -> set[str]:
+        """Like `latest_id`, for the parts of a joined room. A single room is its own part."""
+        return {self.latest_id(part, seq) for part in positions_in(self.catalog_at(seq).bits[position])}
+
+    def find_latest_part_ids(self, room: str) -> set[str]:
+        """Like `find_latest_id`, for the parts of a room. An unknown room has none."""
+        listing = self._find_last_listing(room)
+        return set() if listing is None else self.latest_part_ids(*listing)
+
+    def _find_last_listing(self, room: str) -> tuple[int, int] | None:
+        """Return a room's position in the last catalog that has this name, and the event that adopted that catalog."""
+        for seq, catalog in reversed(self._catalogs):
+            if room in catalog.ids:
+                return catalog.ids.index(room), seq
+        return None
 
     def catalog_at(self, seq: int) -> Catalog:
         """Return the catalog in effect after event `seq`, or the first catalog if the term was not yet open."""
@@ -317,8 +368,11 @@ class TermRoomHistory:
 
         A closed room that the new catalog does not offer no longer counts as closed.
         """
-        self.former |= {self.catalog.ids[position]: position for position in renamed}
+        former_positions = {self.catalog.ids[position]: position for position in renamed}
+        self.former |= former_positions
         self._catalogs.append((seq, catalog))
+        if former_positions:
+            self._record_renames(seq)
         removed_rooms = [room for room in self.closures_at(seq) if not catalog.every >> room & 1]
         self.change_closures(seq, dict.fromkeys(removed_rooms, NEVER), dict.fromkeys(removed_rooms, ALWAYS))
 
@@ -350,3 +404,9 @@ class TermRoomHistory:
         A mark is twice the request's index in `RequestHistory`, plus one if the room is a classroom used as a lab.
         """
         return ((seq, mark) for seq, mark, is_given in self.moved.get(position, ()) if is_given)
+
+
+@lru_cache(maxsize=256)  # every closure change of a term asks again
+def _new_ids(old: Catalog, new: Catalog) -> dict[str, str]:
+    """Return the new ids of the renamed rooms by old id, for two catalogs with the same positions."""
+    return {old_id: new_id for old_id, new_id in zip(old.ids, new.ids, strict=False) if old_id != new_id}

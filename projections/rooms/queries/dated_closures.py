@@ -5,9 +5,12 @@ Closed terms and past dates count too, unlike in `other_closures`.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Mapping
+from collections.abc import Set as AbstractSet
 from datetime import date
 from functools import cache
+from typing import TypeAlias
 
 from projections.rooms.domain.catalog import ALL_ROOMS, positions_in
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
@@ -17,13 +20,16 @@ from projections.rooms.history.records import ClosureChange
 from projections.rooms.history.store import RequestHistory, TermRoomHistory
 from projections.rooms.queries.placements import PlacementQuery, RoomClosure
 
+RoomsByTerm: TypeAlias = Mapping[str, AbstractSet[str]]
+"""Single rooms, by their latest names in some terms. Unlike positions, names survive a new room list."""
+
 
 def closures_on(
-    history: RequestHistory, day: date, rooms_by_term: Mapping[str, int] | None
+    history: RequestHistory, day: date, rooms_by_term: RoomsByTerm | None
 ) -> Iterator[tuple[str, RoomClosure]]:
     """Yield the closures that cover any part of a date, one for each room and event, with the term that stores them.
 
-    `rooms_by_term` selects rooms, as bitmasks in the catalogs of some terms. None selects all rooms.
+    If `rooms_by_term` is None, all rooms are selected.
     """
     for term in history.terms.values():
         calendar = term.calendar_at(history.seq)
@@ -36,7 +42,7 @@ def closures_on(
 
 
 def closure_seqs_between(
-    history: RequestHistory, first: date, last: date, rooms_by_term: Mapping[str, int] | None
+    history: RequestHistory, first: date, last: date, rooms_by_term: RoomsByTerm | None
 ) -> set[int]:
     """Return the events that closed or reopened a room on any date from `first` to `last`. See `closures_on`."""
     applies_between = cache(_applies_between)  # the rooms of a building share their times
@@ -51,7 +57,8 @@ def closure_seqs_between(
             old_times = closed_times.get(change.room, NEVER)
             closed_times[change.room] = change.times
             calendar = _calendar_of_change(term, change, latest_calendar)
-            if not rooms >> change.room & 1 or calendar.last < first or last < calendar.first:
+            is_selected = rooms is None or term.latest_id(change.room, change.seq) in rooms
+            if not is_selected or calendar.last < first or last < calendar.first:
                 continue
             # A reopening often has no last day, but affects only the times that were closed.
             times = change.scope if change.closes else old_times - change.times
@@ -61,15 +68,24 @@ def closure_seqs_between(
 
 
 def _closures_not_dropped_before(
-    history: RequestHistory, term: TermRoomHistory, rooms: int, day: date
+    history: RequestHistory, term: TermRoomHistory, rooms: AbstractSet[str] | None, day: date
 ) -> Iterator[RoomClosure]:
     """Yield a term's closures. Removing a room or closing the term drops them, but only from that day on."""
     for seq in term.catalog_change_seqs:
-        removed_rooms = rooms & term.catalog_at(seq - 1).every & ~term.catalog_at(seq).every
+        removed_rooms = term.catalog_at(seq - 1).every & ~term.catalog_at(seq).every
         if removed_rooms and day <= history.moment(seq).day:
-            yield from PlacementQuery(history, term.name, seq - 1).closures_by_event(removed_rooms)
+            query = PlacementQuery(history, term.name, seq - 1)
+            yield from query.closures_by_event(removed_rooms & _room_mask(term, rooms, seq - 1))
     if term.closed_seq is None or day <= history.moment(term.closed_seq).day:
-        yield from PlacementQuery(history, term.name).closures_by_event(rooms)
+        yield from PlacementQuery(history, term.name).closures_by_event(_room_mask(term, rooms, history.seq))
+
+
+def _room_mask(term: TermRoomHistory, rooms: AbstractSet[str] | None, seq: int) -> int:
+    """Return the bitmask of the selected rooms in the catalog after event `seq`."""
+    if rooms is None:
+        return ALL_ROOMS
+    catalog = term.catalog_at(seq)
+    return catalog.mask(position for position in range(len(catalog.ids)) if term.latest_id(position, seq) in rooms)
 
 
 def _applies_between(calendar: TermCalendar, times: Times, first: date, last: date) -> bool:
@@ -88,24 +104,22 @@ def _calendar_of_change(term: TermRoomHistory, change: ClosureChange, latest_cal
     return calendar
 
 
-def _selected_rooms(history: RequestHistory, rooms_by_term: Mapping[str, int] | None, term: TermRoomHistory) -> int:
-    """Return the single rooms of a term that share space with the selected rooms."""
+def _selected_rooms(
+    history: RequestHistory, rooms_by_term: RoomsByTerm | None, term: TermRoomHistory
+) -> set[str] | None:
+    """Return the latest names of a term's single rooms that share space with the selected rooms, or None for all."""
     if rooms_by_term is None:
-        return ALL_ROOMS
-    selected_rooms = 0
+        return None
+    selected_rooms = set[str]()
     for name, rooms in rooms_by_term.items():
         source = history.terms[name]
-        selected_rooms |= translate_room_mask(rooms, source.catalog, term.catalog)
+        shared_rooms = translate_room_mask(_room_mask(source, rooms, history.seq), source.catalog, term.catalog)
+        selected_rooms.update(term.catalog.ids[position] for position in positions_in(shared_rooms))
         # A room that only one of the terms has renamed or removed is no longer shared, but its closures still count.
-        for position in positions_in(rooms):
-            selected_rooms |= _room_with_same_name(source, position, term)
+        former_names = defaultdict[str | None, list[str]](list)
+        for former_name in source.former:
+            former_names[source.find_latest_id(former_name)].append(former_name)
+        for room in rooms:
+            parts_by_name = map(term.find_latest_part_ids, (room, *former_names[room]))
+            selected_rooms.update(next(filter(None, parts_by_name), ()))
     return selected_rooms
-
-
-def _room_with_same_name(source: TermRoomHistory, position: int, target: TermRoomHistory) -> int:
-    """Return the bitmask in `target` of a room of `source`, found by its current or else a former name, or 0."""
-    former_names = [name for name, former_position in source.former.items() if former_position == position]
-    for name in (source.catalog.ids[position], *former_names):
-        if (target_position := target.position_of(name)) is not None:
-            return target.catalog.bits[target_position]
-    return 0

@@ -51,7 +51,11 @@ class EventFilter:
         self._includes_day = cache(self._times_include_day)
         self._room_positions_by_term: dict[str, set[int]] = {}
         """The catalog positions of the matching rooms, for each term that can match."""
+        self._parts_by_term: dict[str, set[str]] = {}
+        """The latest names of the room's parts, for each term that has ever listed it."""
         for name, term_history in history.terms.items():
+            if room is not None and (parts := term_history.find_latest_part_ids(room)):
+                self._parts_by_term[name] = parts
             if term not in (None, name):
                 continue
             calendar = term_history.calendar_at(history.seq)
@@ -74,7 +78,8 @@ class EventFilter:
             return False
         if note.type == Corrected.__name__ and self.term not in (None, term):
             return seq in self._closure_seqs_of_term
-        if not self._room_positions_by_term.get(term):
+        is_room_known = self.room is None or term in self._parts_by_term
+        if term not in self._room_positions_by_term or not is_room_known:
             return False
         return self._matches_term_event(note.type, history.terms[term], seq)
 
@@ -111,7 +116,9 @@ class EventFilter:
         calendar = history.terms[self.term].calendar_at(history.seq)
         if calendar is None:
             return set()
-        rooms_by_term = None if self.room is None else _rooms_named(history, self.room, self.term)
+        rooms_by_term = None if self.room is None else self._parts_by_term
+        if self.term in self._parts_by_term:  # other terms may use the name for another room
+            rooms_by_term = {self.term: self._parts_by_term[self.term]}
         return closure_seqs_between(history, self._day or calendar.first, self._day or calendar.last, rooms_by_term)
 
     def _is_candidate(self, booking: Booking) -> bool:
@@ -187,26 +194,34 @@ class EventFilter:
         if self.term is not None and self.room is None and self._day is None:
             return True
         if event_type == Corrected.__name__:
-            return self._matches_closure(term.name, seq)
+            return self._matches_closure(term, seq)
         if event_type == TermDated.__name__ and self._day is not None:
             old_calendar = term.calendar_at(seq - 1)
             calendar = term.calendar_at(seq)
             if old_calendar is not None and calendar is not None:
                 return _has_classes(old_calendar, self._day) != _has_classes(calendar, self._day)
         if event_type == TermRelisted.__name__ and self.room is not None and self._day is None:
-            old_catalog = term.catalog_at(seq - 1)
-            catalog = term.catalog_at(seq)
-            changed_rooms = set(old_catalog.current_rooms) ^ set(catalog.current_rooms)
-            return any(term.position_of(room.id) in self._room_positions_by_term[term.name] for room in changed_rooms)
+            return self._matches_changed_room(term, seq - 1, seq) or self._matches_changed_room(term, seq, seq - 1)
         return False
 
-    def _matches_closure(self, term: str, seq: int) -> bool:
+    def _matches_changed_room(self, term: TermRoomHistory, seq: int, other_seq: int) -> bool:
+        """Return whether a matching room is listed after event `seq`, but not identically after `other_seq`."""
+        catalog = term.catalog_at(seq)
+        changed_rooms = set(catalog.current_rooms) - set(term.catalog_at(other_seq).current_rooms)
+        positions = (position for position, room in enumerate(catalog.rooms) if room in changed_rooms)
+        return any(self._matches_room(term, position, seq) for position in positions)
+
+    def _matches_closure(self, term: TermRoomHistory, seq: int) -> bool:
         return any(
             change.seq == seq
-            and change.room in self._room_positions_by_term.get(term, ())
-            and self._includes_day(term, change.scope, False)
-            for change in self._history.terms[term].closure_changes
+            and self._matches_room(term, change.room, seq)
+            and self._includes_day(term.name, change.scope, False)
+            for change in term.closure_changes
         )
+
+    def _matches_room(self, term: TermRoomHistory, position: int, seq: int) -> bool:
+        """Return whether the room that had a position after event `seq` shares space with the selected room."""
+        return self.room is None or not self._parts_by_term[term.name].isdisjoint(term.latest_part_ids(position, seq))
 
     def _times_include_day(self, term: str, times: Times, skips_breaks: bool) -> bool:
         calendar = self._history.terms[term].calendar_at(self._history.seq)
@@ -224,15 +239,6 @@ def _overlapping_positions(term: TermRoomHistory, room: str | None) -> set[int]:
     if position is None:
         return set()
     return {position} | {other for other, other_bits in enumerate(bits) if other_bits & bits[position]}
-
-
-def _rooms_named(history: RequestHistory, room: str, preferred_term: str) -> dict[str, int]:
-    """Return the bitmask of a room in the preferred term or, if that does not list it, in each term that does."""
-    rooms_by_term = {}
-    for name, term in history.terms.items():
-        if (position := term.position_of(room)) is not None:
-            rooms_by_term[name] = term.catalog.bits[position]
-    return {preferred_term: rooms_by_term[preferred_term]} if preferred_term in rooms_by_term else rooms_by_term
 
 
 def _has_classes(calendar: TermCalendar, day: date) -> bool:

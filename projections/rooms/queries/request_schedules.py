@@ -195,7 +195,7 @@ def closure_updates(history: RequestHistory, term: str, seq: int) -> Iterator[Cl
         for is_closing, times in ((True, new_times - old_times), (False, old_times - new_times)):
             if times:
                 yield ClosureUpdate(
-                    term_history.catalog.ids[room], is_closing, DatedTimes(times, (), term_history.calendar_at(seq))
+                    term_history.latest_id(room, seq), is_closing, DatedTimes(times, (), term_history.calendar_at(seq))
                 )
 
 

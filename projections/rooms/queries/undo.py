@@ -149,8 +149,8 @@ def inverse_of(
     if now is not None and any(map(_skips_ended_meetings, steps)):
         raise MeetingsEnded(f"event {seq} left out the meetings that had ended when its booking was reinstated")
     whole_reversals = [_build_reversal(step, period) for step in steps]
+    _check_room_positions_unchanged(term, seq)
     whole_scopes = _closure_reversal(term, seq, history.seq)
-    _check_room_positions_unchanged(term, seq, whole_scopes)
     whole_command = _build_command(base, term.catalog, whole_reversals, whole_scopes)
     _check_week_numbers(history, term, seq, whole_command)
     try:
@@ -282,11 +282,10 @@ def _reversal_to(booking: Booking, target: BookingState) -> _Reversal:
     return _Reversal(booking, target, moves_between(placements, target.placements))
 
 
-def _check_room_positions_unchanged(term: TermRoomHistory, seq: int, rooms: Iterable[int]) -> None:
-    """Raise UndoRefused if a new room list has other rooms at these positions, as it may in a term without requests."""
-    for room in rooms:
-        name = term.catalog_at(seq).ids[room]
-        if term.catalog.ids[room : room + 1] != (name,) and term.former.get(name) != room:
+def _check_room_positions_unchanged(term: TermRoomHistory, seq: int) -> None:
+    """Raise UndoRefused if a new list moved a room that the event closed or reopened, as it may in an unused term."""
+    for room in (change.room for change in term.closure_changes if change.seq == seq):
+        if term.position_of(term.latest_id(room, seq)) != room:
             raise _conflict_error(seq, term.catalog_change_seqs[-1], "replaced the list of rooms")
 
 

@@ -214,8 +214,8 @@ def _week_rows_and_notes(
     notes = term_break_notes(history.terms[term].calendar_at(history.seq), translate)
     if filters.program is not None:
         return rows, notes + unplaced_meeting_notes(history, term, filters.program, translate, today)
+    notes += closure_notes(history, term, _selected_room_ids(catalog, filters), translate, today)
     rooms = _selected_room_mask(catalog, filters)
-    notes += closure_notes(history, term, {catalog.ids[position] for position in positions_in(rooms)}, translate, today)
     return rows, notes + (list(_other_term_notes(history, term, rooms, today)) if filters.room else [])
 
 
@@ -226,6 +226,10 @@ def _selected_room_mask(catalog: Catalog, filters: TimetableFilters) -> int:
         for position, room in enumerate(catalog.rooms)
         if filters.room in (None, room.id) and filters.building in (None, room.building)
     )
+
+
+def _selected_room_ids(catalog: Catalog, filters: TimetableFilters) -> set[str]:
+    return {catalog.ids[position] for position in positions_in(_selected_room_mask(catalog, filters))}
 
 
 def _other_term_notes(history: RequestHistory, term: str, room_mask: int, today: date | None) -> Iterator[str]:
@@ -289,7 +293,7 @@ def _day_closure_notes(
     rooms_by_term = None
     if typed_filters.room or typed_filters.building:
         rooms_by_term = {
-            term: _selected_room_mask(history.terms[term].catalog, filters) for term, filters in filters_by_term.items()
+            term: _selected_room_ids(history.terms[term].catalog, filters) for term, filters in filters_by_term.items()
         }
     elif typed_filters.program:
         return []
