@@ -97,6 +97,7 @@ class DetailedReason(str):
         ("over_capacity",),
         ("also_planned",),
         ("elsewhere",),
+        ("local_id",),
     ],
 )
 class Reserve(NamedTuple):
@@ -114,6 +115,7 @@ class Reserve(NamedTuple):
     - `over_capacity`: with `planned_only`, take that room even if it has too few seats. Only operators may send it
     - `also_planned`: the ids of the rooms after `planned` in a request for several, classrooms before labs
     - `elsewhere`: the meetings for which `planned` is taken, each with its substitute. It applies only with `accept`
+    - `local_id`: other senders may use `program_id` for another program, so `program` decides if they differ
     """
 
     transaction_id: str
@@ -137,6 +139,7 @@ class Reserve(NamedTuple):
     over_capacity: bool = False
     also_planned: tuple[str, ...] = ()
     elsewhere: tuple[Substitute, ...] = ()
+    local_id: bool = False
 
     def is_same_request(self, other: "Reserve | None") -> bool:
         """Return whether `other` is the same request, ignoring the options and what `Requirements.identity` omits."""

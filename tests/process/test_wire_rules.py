@@ -83,7 +83,13 @@ def test_duplicate_messages_get_the_original_replies(
 
 @pytest.mark.parametrize(
     "other",
-    [{"salones": 8}, {"laboratorios": 3}, {"program_id": 2}, {"semester": "otro"}, {"parcial": True}],
+    [
+        {"salones": 8},
+        {"laboratorios": 3},
+        {"program_id": 2, "programa": "Otro programa"},
+        {"semester": "otro"},
+        {"parcial": True},
+    ],
     ids=lambda other: next(iter(other)),
 )
 @per_encoding
@@ -99,6 +105,8 @@ def test_the_same_id_with_another_body_is_a_conflict(
     assert (while_held["status"], while_held["code"]) == ("INVALID", "CONFLICT")
     assert (afterwards["status"], afterwards["code"]) == ("INVALID", "CONFLICT")
     assert client.ask({**request, "programa": "Otro nombre"}) == result, "a differing name is no error"
+    assert client.ask({**request, "program_id": 3}) == result, "nor is another id for the same name"
+    assert client.ask({**request, "programa": "Otro programa", "id_local": True})["code"] == "CONFLICT"
 
 
 def test_ack_without_faculty_id_uses_the_faculty_of_its_connection(

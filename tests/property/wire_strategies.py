@@ -131,6 +131,7 @@ reserves = st.builds(
     planned_only=flags,
     attribution=attributions,
     default_term=flags,
+    local_id=flags,
     by_name=flags,
     over_capacity=flags,
     also_planned=st.lists(names, max_size=2).map(tuple),

@@ -153,6 +153,7 @@ class RuledOperations(RandomCommands):
             by_name=self._happens(0.3),
             checks=self._happens(0.2),
         )
+        request = request._replace(local_id=not request.by_name)
         # Any other current term would take the request to the booking model, which does not expect it.
         if self._history.directory.current_term in (None, *self._terms()):
             request = request._replace(default_term=self._happens(0.4))

@@ -1,7 +1,8 @@
-"""Resolve the term and program of a room request once the directory is active.
+"""Resolve the term and program of a room request.
 
-Requests arrive through faculty processes, which number their programs themselves, and through web interfaces, which
-send only a name. The primary gives a program one id either way.
+Requests arrive through faculty processes, each of which numbers its programs itself, and through web interfaces, which
+send only a name. Once the directory is active, the primary gives a program one id either way. Before that, only a
+retry is recognized by its program's name.
 """
 
 from __future__ import annotations
@@ -24,6 +25,12 @@ def resolve_term_and_program(
     state: WriteModel, command: Reserve, first: Reserved | TransactionOutcome | None
 ) -> Reserve:
     """Return the request with the term and program id that the log uses. `first` is the request that it retries."""
+    if first is not None and _is_name_of(state, command.faculty_id, first.program_id, command.program):
+        command = command._replace(program_id=first.program_id)
+    elif state.directory.is_active and (program_id := _resolve_program(state, command)) != command.program_id:
+        command = command._replace(program_id=program_id)
+    if not state.directory.is_active:
+        return command
     if command.default_term:
         # A retry keeps its first term, even if the current term has changed since.
         term = state.directory.current_term if first is None else state.term_by_number(first.term).name
@@ -31,38 +38,46 @@ def resolve_term_and_program(
             command = command._replace(term=term)
     if command.program == EVENTS_PROGRAM and command.fit and state.directory.allows_events_program:
         command = command._replace(fit=command.fit._replace(name=command.fit.title))
-    program_id = _resolve_program(state, command, first)
     # The first request of a faculty that an operator added registers it under the directory's name.
     if command.faculty_id not in state.faculties and command.faculty_id in state.directory.faculties:
         command = command._replace(faculty=state.directory.faculties[command.faculty_id])
-    return command if program_id == command.program_id else command._replace(program_id=program_id)
+    return command
 
 
-def _resolve_program(state: WriteModel, command: Reserve, first: Reserved | TransactionOutcome | None) -> int:
+def _is_name_of(state: WriteModel, faculty_id: int, program_id: int, name: str) -> bool:
+    """Return whether `name` is the program's registered name, or another one that its latest request used."""
+    program = faculty_id, program_id
+    return name in (state.programs[program], state.asked_as.get(program))
+
+
+def _resolve_program(state: WriteModel, command: Reserve) -> int:
     faculty_id, sent_id, name = command.faculty_id, command.program_id, command.program
-    aliases = state.directory.program_aliases
     registered_name = state.programs.get((faculty_id, sent_id))
-    if not command.by_name:
-        if aliases and (faculty_id, sent_id) in aliases:
-            return aliases[faculty_id, sent_id]
-        if registered_name is not None and (registered_name == name or sent_id not in ASSIGNED_IDS):
+    # Before the activation a name could get several ids, and each keeps its own requests.
+    if not command.by_name and registered_name == name:
+        return sent_id
+    # Other clients identify a program by its id, whatever name they send.
+    if not (command.by_name or command.local_id):
+        if (faculty_id, sent_id) in state.directory.program_aliases:
+            return state.directory.program_aliases[faculty_id, sent_id]
+        if registered_name is not None and sent_id not in ASSIGNED_IDS:
             return sent_id
-        # A retry with another id is a conflict, unless the primary chose the first request's id.
-        if first is not None and first.program_id not in ASSIGNED_IDS and sent_id not in ASSIGNED_IDS:
-            return sent_id
-    # Before the activation a name could get several ids, and a retry must keep the one that it had.
-    if first is not None and state.programs[faculty_id, first.program_id] == name:
-        return first.program_id
     known_ids = state.program_ids.get(faculty_id, {})
     if name in known_ids:
         return known_ids[name]
     # With `by_name`, an id other than 0 is the one that the configuration gives to this name.
-    if registered_name is None and (faculty_id, sent_id) not in aliases and (sent_id or not command.by_name):
+    if is_unused_program_id(state, faculty_id, sent_id) and (sent_id or not command.by_name):
         return sent_id
     new_id = ASSIGNED_IDS.start + len(known_ids)
-    while (faculty_id, new_id) in state.programs or (faculty_id, new_id) in aliases:
+    while not is_unused_program_id(state, faculty_id, new_id):
         new_id += 1
     return new_id
+
+
+def is_unused_program_id(state: WriteModel, faculty_id: int, program_id: int) -> bool:
+    """Return whether the id is neither a program's nor an alias."""
+    program = faculty_id, program_id
+    return program not in state.programs and program not in state.directory.program_aliases
 
 
 def refuse_similar_program_name(state: WriteModel, command: Reserve) -> Result | None:

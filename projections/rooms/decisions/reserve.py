@@ -25,7 +25,11 @@ from projections.rooms.decisions.field_validation import (
 )
 from projections.rooms.decisions.prechecks import find_likely_mistake, why_no_room_fits
 from projections.rooms.decisions.quotas import NOT_EXPIRED_YET, find_exceeded_quota
-from projections.rooms.decisions.request_resolution import refuse_similar_program_name, resolve_term_and_program
+from projections.rooms.decisions.request_resolution import (
+    is_unused_program_id,
+    refuse_similar_program_name,
+    resolve_term_and_program,
+)
 from projections.rooms.decisions.results import (
     accepted_result,
     denied_result,
@@ -106,11 +110,10 @@ def decide_reserve(
     if (hold or outcome) and state.owner_of((command.faculty_id, request_id)) != owner:
         reason = "this id was already used by someone else; send the request with a new id"
         return ReadResult(invalid_result(command.transaction_id, commands.CONFLICT, reason))
-    sent_program_id = command.program_id
-    if state.directory.is_active:
-        command = resolve_term_and_program(state, command, outcome if hold is None else hold.reserved)
-    elif command.by_name:  # only an active directory can give an id to a program's name
+    if command.by_name and not state.directory.is_active:  # only an active directory can give an id to a name
         return ReadResult(not_activated_result(command.transaction_id))
+    sent_program_id = command.program_id
+    command = resolve_term_and_program(state, command, outcome if hold is None else hold.reserved)
     if hold is not None:
         return answer_retry_of_hold(state, command, hold, now_us)
     if outcome is not None:
@@ -156,10 +159,13 @@ def _check_term_and_names(
 def _with_alias_event(
     state: WriteModel, quotas: Quotas, decision: Decision, alias: ProgramAliased, request_id: str | bytes
 ) -> Decision:
-    """Append the event for a new alias to a decision. Beyond the quota, the id is resolved by its name each time."""
-    aliases = state.directory.program_aliases
-    is_new = (alias.faculty_id, alias.alias) not in aliases
-    if not isinstance(decision, Accepted) or not is_new or len(aliases) >= quotas.programs_ever_max:
+    """Append the event for a new alias to a decision. Without an alias, the id is resolved by its name each time.
+
+    The id of another program must not become an alias, because that would redirect the other program's requests.
+    """
+    is_new = is_unused_program_id(state, alias.faculty_id, alias.alias)
+    is_within_quota = len(state.directory.program_aliases) < quotas.programs_ever_max
+    if not (isinstance(decision, Accepted) and is_new and is_within_quota):
         return decision
     alias_event = event_of(alias, faculty_actor(alias.faculty_id), request_id)
     # Count `reports` from the start, because -1 would now refer to the alias.

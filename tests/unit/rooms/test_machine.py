@@ -251,7 +251,7 @@ def test_a10_retry_of_a_denied_request_stays_denied_after_rooms_become_free() ->
 
 @pytest.mark.parametrize(
     "fields",
-    [{"program_id": 2}, {"term": "2026-1"}, {"classrooms": 6}, {"labs": 3}, {"partial": True}],
+    [{"program_id": 2, "program": "Civil"}, {"term": "2026-1"}, {"classrooms": 6}, {"labs": 3}, {"partial": True}],
     ids=lambda other: next(iter(other)),
 )
 @pytest.mark.parametrize("state", ["held", "confirmed", "denied"])

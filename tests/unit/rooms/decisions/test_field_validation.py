@@ -72,7 +72,7 @@ def test_reason_gives_a_fields_english_and_wire_names(driver: Driver) -> None:
 
 def test_conflict_reason_lists_the_fields_that_differ(driver: Driver) -> None:
     driver.reserve("t1", 7, 2)
-    held_reason = driver.reserve("t1", 8, 2, program_id=9).reason
+    held_reason = driver.reserve("t1", 8, 2, program_id=9, program="Civil").reason
     driver.accept("t1")
     confirmed_reason = driver.reserve("t1", 7, 3, term="2026-1", partial=True).reason
     assert held_reason == "this id was already used with different values for program_id, classrooms (salones)"

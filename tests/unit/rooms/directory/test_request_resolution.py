@@ -21,6 +21,17 @@ def program_ids(office):
     return [entry.body[1] for entry in office.events("Reserved")]
 
 
+def local(program_id):
+    """Return the fields with which a faculty's process sends its id for a program."""
+    return {"program_id": program_id, "local_id": True}
+
+
+def restart_from_snapshot(office):
+    snapshot = office.machine.to_plain()
+    office.machine = office.machine.fresh()
+    office.machine.restore(snapshot)
+
+
 def test_name_resolves_to_the_id_that_the_faculty_chose(office):
     office.book("faculty", program_id=4)
     office.book("web", **BY_NAME)
@@ -56,11 +67,78 @@ def test_retry_by_the_other_route_is_recognized(office):
     assert len(program_ids(office)) == 2
 
 
-def test_retry_with_another_id_for_the_same_name_is_a_conflict(office):
+@pytest.mark.parametrize("is_active", [True, False])
+@pytest.mark.parametrize("retry", [local(5), local(9), {"program_id": 5}], ids=["unused", "taken", "older faculty"])
+@pytest.mark.parametrize("classrooms", [1, 1_000], ids=["accepted", "denied"])
+def test_retry_with_another_id_for_the_same_name_gets_the_first_result(is_active, retry, classrooms):
+    office = Office(is_active=is_active)
+    office.book("other program", program="Civil", **local(9))
+    first = office.reserve("t", classrooms, 0, accept=True, **local(4))
+    batch_count = len(office.batches)
+    assert office.reserve("t", classrooms, 0, accept=True, **retry) == first
+    restart_from_snapshot(office)
+    assert office.reserve("t", classrooms, 0, accept=True, **retry) == first
+    assert office.reserve("t", 2, 0, accept=True, **retry).code == "CONFLICT"
+    assert len(office.batches) == batch_count
+
+
+def test_hold_is_confirmed_through_a_process_with_another_id(office):
+    proposal = office.reserve("t", 1, 0, **local(4))
+    restart_from_snapshot(office)
+    assert office.book("t", program="Civil", **local(4)) == "CONFLICT"
+    assert office.do(booking("t", **local(5))) == proposal
+    assert office.accept("t").classrooms == proposal.classrooms
+    assert program_ids(office) == [4]
+
+
+@pytest.mark.parametrize("program_id", [4, 5, 6], ids=["same id", "its alias", "unused id"])
+@pytest.mark.parametrize("name", ["Civil", "Minas", "4"])
+def test_another_program_under_the_same_transaction_id_is_a_conflict(office, name, program_id):
+    office.book("t", **local(4))
+    office.book("alias", **local(5))
+    office.book("known", program="Civil", **local(9))
+    assert office.book("t", program=name, **local(program_id)) == "CONFLICT"
+
+
+def test_programs_that_two_processes_number_differently_keep_their_names(office):
+    first = [("Arte", 1), ("Cine", 2), ("Danza", 3)]
+    second = [("Danza", 1), ("Arte", 2), ("Cine", 3)]
+    requests = [first[0], second[0], second[1], first[1], second[2], first[2], *first, *second]
+    for number, (name, program_id) in enumerate(requests):
+        assert office.book(f"t{number}", program=name, **local(program_id)) == "ACCEPTED"
+    programs = office.machine.inventory.programs
+    assert [programs[1, program_id] for program_id in program_ids(office)] == [name for name, _ in requests]
+    assert len(office.events("ProgramRegistered")) == 3
+    office.verify()
+
+
+def test_id_of_another_program_does_not_become_an_alias(office):
+    """An older server or faculty would follow the alias for the first program's requests."""
     office.book("first", program_id=4)
-    assert office.book("first", program_id=5) == "CONFLICT"
-    assert office.book("alias", program_id=5) == office.book("alias", program_id=5) == "ACCEPTED"
-    assert program_ids(office) == [4, 4]
+    office.book("second", program="Civil", **local(4))
+    assert (program_ids(office), office.events("ProgramAliased")) == ([4, ASSIGNED_IDS[1]], [])
+
+
+def test_programs_with_one_local_id_have_separate_quotas():
+    office = Office(bounds=Quotas(transactions_per_term_max=6))
+    assert [office.book(name, **local(4)) for name in "abc"] == ["ACCEPTED", "ACCEPTED", "LIMIT_REACHED"]
+    assert office.book("c", program="Civil", **local(4)) == "ACCEPTED"
+
+
+def test_id_that_is_not_local_identifies_a_program_whatever_its_name(office):
+    office.book("first", program_id=4)
+    office.book("alias", program_id=5)
+    assert office.book("a", program="-", program_id=4) == office.book("b", program="-", program_id=5) == "ACCEPTED"
+    assert program_ids(office) == [4, 4, 4, 4]
+
+
+def test_request_that_was_logged_under_another_programs_id_can_be_retried(office):
+    office.book("first", program_id=4)
+    first = office.do(booking("t", program="Civil", program_id=4))
+    assert office.do(booking("t", program="Civil", **local(4))) == first
+    office.book("new", program="Civil", **local(4))
+    assert program_ids(office) == [4, 4, ASSIGNED_IDS[1]]
+    office.verify()
 
 
 def test_ids_from_before_the_activation_never_change():

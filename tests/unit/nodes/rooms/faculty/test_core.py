@@ -38,7 +38,7 @@ from tests.unit.nodes.rooms.faculty.simulated_faculty import (
     only,
 )
 
-RESERVE = Reserve("t1", 3, "Ingeniería", 1, "Sistemas", "2025-2", 7, 2, default_term=True)
+RESERVE = Reserve("t1", 3, "Ingeniería", 1, "Sistemas", "2025-2", 7, 2, default_term=True, local_id=True)
 FULL_PROPOSAL = Proposal("t1", tuple(f"C{n}" for n in range(7)), ("L1", "L2"), (), 99)
 PARTIAL_PROPOSAL = FULL_PROPOSAL._replace(labs=("L1",))
 ACCEPTED = Res("t1", "ACCEPTED", None, None, FULL_PROPOSAL.classrooms, FULL_PROPOSAL.labs, (), Receipt(1, 5, "ab", 2))

@@ -181,7 +181,7 @@ def test_program_gets_its_result_in_either_encoding(harness: FacultyHarness, enc
     harness.run_until(reply.done)
     assert result(reply).status == "ACCEPTED"
     assert harness.a.received == [
-        Reserve("t1", 1, "Facultad 1", 1, "Sistemas", "2025-2", 7, 2, default_term=True),
+        Reserve("t1", 1, "Facultad 1", 1, "Sistemas", "2025-2", 7, 2, default_term=True, local_id=True),
         Answer("t1", 1, True),
     ]
     assert harness.shell.status()["follows"] == "a"

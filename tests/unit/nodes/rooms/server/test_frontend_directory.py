@@ -45,6 +45,12 @@ def frontend():
     return frontend
 
 
+def test_local_id_of_another_program_is_no_name_mismatch(frontend):
+    request = BOOKING._replace(transaction_id="other", program="Danza", local_id=True)
+    assert ask(frontend, "faculty:3", request) == "ACCEPTED"
+    assert (frontend.other_names, frontend.metrics.name_mismatches) == ([], 0)
+
+
 @pytest.mark.parametrize("pattern", ["async", "lbb"])
 def test_web_key_makes_every_change_and_other_keys_make_none(frontend, pattern):
     for change in (GrantCreated(ANA._replace(expires_us=0)), *CHANGES[1:]):
