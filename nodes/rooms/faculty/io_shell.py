@@ -9,6 +9,7 @@ import os
 from collections.abc import Callable
 from functools import partial
 from typing import Any, Final, Protocol
+from urllib.parse import urlsplit
 from uuid import uuid4
 
 import zmq
@@ -122,7 +123,7 @@ class FacultyShell:
         self.servers = {server.name: server.requests for server in config.servers}
         self._faculty_config = faculty
         self._messaging_pattern = pattern
-        self.core = FacultyCore(build_faculty_settings(config, faculty), _load_programs(faculty), _generate_id)
+        self.core = FacultyCore(build_faculty_settings(config, faculty), _load_programs(config, faculty), _generate_id)
         self.metrics = FacultyMetrics(self.core, faculty.id, pattern, SHELL_WHYS, faculty.name)
         self.failures = FailureReporter([FRONTEND])
         self._program_queues: ProgramQueues[PeerSession] = ProgramQueues(
@@ -433,8 +434,11 @@ def build_faculty_settings(config: ClusterConfig, faculty: FacultyConfig) -> Fac
     )
 
 
-def _load_programs(faculty: FacultyConfig) -> ProgramRegistry:
+def _load_programs(config: ClusterConfig, faculty: FacultyConfig) -> ProgramRegistry:
     programs = program_registry.load(faculty.data)
+    host = urlsplit(faculty.endpoint).hostname
+    if any(urlsplit(server.requests).hostname != host for server in config.servers):
+        programs.continue_in_random_range()  # another machine may run this faculty too, from a copy of the file
     programs.add_configured(faculty.programs)
     programs.take_unsaved_text()  # the whole registry is saved next
     program_registry.save(faculty.data, programs.to_json())  # ids stay assigned even if no longer configured

@@ -1,7 +1,7 @@
 """Assign ids to a faculty's programs (requirement A21), and keep them in a file so that they survive restarts.
 
-The servers identify a program by its id and keep the name from its first request. An id must therefore never be
-assigned to a second name. If the file is lost, numbering continues in a random, almost certainly unused range.
+The servers identify a program by its name, but a program's key names its id. An id must therefore never be assigned to
+a second name. If the file is lost or may have a copy, numbering continues in a random, almost certainly unused range.
 
 The file is one JSON document (format 1). Rewriting a large document for every new program would make an import
 quadratic, so in format 2 the document may be followed by one line `[id, name]` for each later program. A faculty merges
@@ -78,6 +78,10 @@ class ProgramRegistry:
         self._used_ids.add(program_id)
         self._unsaved_names.append(name)
         return program_id
+
+    def continue_in_random_range(self) -> None:
+        """Assign further ids from a random range, so that they differ from those that a copy assigns."""
+        self._next_id = random_first_id()
 
     def add_configured(self, configured_programs: Programs) -> None:
         """Add the configured programs, without changing ids that are already assigned.
@@ -199,7 +203,7 @@ def _are_valid_ids(ids: Any) -> bool:
 
 
 def random_first_id() -> int:
-    """Choose where program ids restart after the registry file was lost.
+    """Choose where a registry continues if other ids may have been assigned elsewhere.
 
     The lowest ids are never chosen, because a faculty's original registry starts there.
     """

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gzip
 import json
+import shutil
 from dataclasses import replace
 from pathlib import Path
 
@@ -14,6 +15,7 @@ from nodes.replication.datadir import create_data_directories
 from nodes.rooms.faculty import io_shell, program_registry
 from nodes.rooms.faculty.program_registry import FILE_NAME, PROGRAMS_MAX, ProgramRegistry, RegistryDamaged
 from ops.config.directory import prepare_cluster
+from ops.config.machines import config_with_hosts
 from ops.errors import INTEGRITY, classify_error
 from projections.rooms.domain.limits import ID_MAX
 from tests.unit.ops.command import REPOSITORY
@@ -37,7 +39,7 @@ def test_program_ids_persist_and_are_never_reused(tmp_path: Path) -> None:
 
 
 def test_faculty_that_lost_its_registry_does_not_reuse_ids(tmp_path: Path) -> None:
-    """The servers would keep showing a reused id under its first program's name."""
+    """The key of a reused id's first program would be valid for the second."""
     registries = [program_registry.load(tmp_path) for _ in range(20)]
     for programs in registries:
         programs.add_configured({1: "Civil"})
@@ -84,11 +86,25 @@ def test_configured_ids_are_used_unless_they_conflict_with_assigned_ones() -> No
     assert [programs.register(f"Nueva {n}") for n in range(4)] == [6, 8, 10, 11], "configured ids are skipped"
 
 
+def test_copies_of_a_registry_on_two_machines_never_give_one_id_to_two_programs(tmp_path: Path) -> None:
+    """The key of one program would be valid for the other."""
+    config = prepare_cluster(tmp_path, faculties=1, overrides={})
+    config = config_with_hosts(config, {"a": "10.0.0.11", "b": "10.0.0.12", "witness": "10.0.0.13"})
+    first = config.faculty(1)
+    second = replace(first, endpoint="tcp://10.0.0.11:6000", data=tmp_path / "second")
+    program_registry.save(first.data, ProgramRegistry({"Minas": 50}, next_id=51).to_json())
+    shutil.copytree(first.data, second.data)
+    registries = [io_shell._load_programs(config, faculty) for faculty in (first, second)]
+    assert [programs.id_of("Minas") for programs in registries] == [50, 50]
+    assert len({51, registries[0].register("Arte"), registries[1].register("Cine")}) == 3
+
+
 def test_conflicting_configured_id_is_logged_as_a_warning(tmp_path: Path) -> None:
-    faculty = prepare_cluster(tmp_path, faculties=1, overrides={}).faculty(1)
+    config = prepare_cluster(tmp_path, faculties=1, overrides={})
+    faculty = config.faculty(1)
     program_registry.save(faculty.data, ProgramRegistry({"Sistemas": 1}, next_id=5).to_json())
     with capture_logs() as lines:
-        io_shell._load_programs(replace(faculty, programs={1: "Civil", 7: "Industrial"}))
+        io_shell._load_programs(config, replace(faculty, programs={1: "Civil", 7: "Industrial"}))
     [line] = lines
     assert (line["log_level"], line["program"], line["configured"], line["program_id"]) == ("warning", "Civil", 1, 5)
 
@@ -140,9 +156,10 @@ def test_a_large_registry_is_appended_to_and_a_small_one_stays_plain_json(tmp_pa
 def test_the_stored_sample_of_format_2_opens_even_after_an_interrupted_write(
     tmp_path: Path, interrupted: bytes
 ) -> None:
-    faculty = prepare_cluster(tmp_path, faculties=1, overrides={}).faculty(1)
+    config = prepare_cluster(tmp_path, faculties=1, overrides={})
+    faculty = config.faculty(1)
     (faculty.data / FILE_NAME).write_bytes(gzip.decompress(FORMAT_2.read_bytes()) + interrupted)
-    programs = io_shell._load_programs(replace(faculty, programs={}))
+    programs = io_shell._load_programs(config, replace(faculty, programs={}))
     assert len(json.loads((faculty.data / FILE_NAME).read_text())["programs"]) == 1_003, "merged at startup"
     assert (programs.id_of("P7"), programs.id_of("Química")) == (7, 1_003)
     assert programs.register("Biología") == 1_004
