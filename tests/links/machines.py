@@ -186,9 +186,11 @@ class Machines:
     def _copy(self, machine: str, source: str, destination: str) -> None:
         address, name = destination.split(":")
         [receiver] = [other for other in ADDRESSES if ADDRESSES[other] == address]
-        path = self.home(machine) / source
-        copy = shutil.copytree if path.is_dir() else shutil.copy
-        copy(path, self.home(receiver) / (name or path.name))
+        paths = list(self.home(machine).glob(source))
+        assert paths, f"{source} does not exist on {machine}"
+        for path in paths:
+            copy = shutil.copytree if path.is_dir() else shutil.copy
+            copy(path, self.home(receiver) / (name or path.name))
 
 
 def _connect() -> None:
