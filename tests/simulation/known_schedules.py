@@ -97,7 +97,7 @@ FOUND_AT: dict[str, SeededSchedule | str] = {
     "unknown told as denied": SeededSchedule(FACULTIES, 2),
     "epoch of a beat ignored": SeededSchedule(FACULTIES, 0),
     "doubt forgotten": SeededSchedule(FACULTIES, 3),
-    "programs saved last": SeededSchedule(FACULTIES, 523),
+    "programs saved last": SeededSchedule(FACULTIES, 643),
     "expiry pushed to the oldest": SeededSchedule(FACULTIES, 60),
     "refusal of one attempt believed": SeededSchedule(FACULTIES, 5),
     "shrink below min_copies": "shrink below min_copies",
