@@ -6,15 +6,13 @@ import json
 import subprocess
 import sys
 import tomllib
-from pathlib import Path
 
 import pytest
 
-REPOSITORY = Path(__file__).parents[2]
-PACKAGE = "projections/rooms/"
+from tests.replay.exempt_functions import REPOSITORY, UNREACHED, UNREACHED_PACKAGE
+
 APPLYING_CODE = "state/*", "directory/*", "history/store.py"
 TESTS = "tests/replay", "tests/laws/test_laws.py::test_saved_history", "--ignore=tests/replay/source_rules"
-UNREACHED = "tests/replay/unreached.toml"
 
 
 def measure_coverage(directory):
@@ -22,7 +20,7 @@ def measure_coverage(directory):
         words = [sys.executable, "-m", "coverage", command, f"--data-file={directory / 'data'}", *arguments]
         subprocess.run(words, cwd=REPOSITORY, check=True)
 
-    include = ",".join(PACKAGE + pattern for pattern in APPLYING_CODE)
+    include = ",".join(UNREACHED_PACKAGE + pattern for pattern in APPLYING_CODE)
     run_coverage("run", "--branch", f"--include={include}", "-m", "pytest", *TESTS, f"--basetemp={directory / 'tests'}")
     run_coverage("json", "-o", directory / "report.json")
     return json.loads((directory / "report.json").read_text())
@@ -33,7 +31,7 @@ def unreached_places(report):
     for path, file in report["files"].items():
         lines = (REPOSITORY / path).read_text(encoding="utf-8").splitlines()
         for name, function in file["functions"].items():
-            place = f"{path.removeprefix(PACKAGE)} {name}"
+            place = f"{path.removeprefix(UNREACHED_PACKAGE)} {name}"
             missing = set(function["missing_lines"])
             if missing and not function["executed_lines"]:
                 yield place

@@ -7,13 +7,12 @@ import subprocess
 import sys
 import tomllib
 from collections import Counter
-from pathlib import Path
 
 import pytest
 
-REPOSITORY = Path(__file__).parents[3]
+from tests.replay.exempt_functions import EXEMPTIONS, REPOSITORY
+
 SAMPLE = "tests/replay/source_rules/sample.py"
-EXEMPTIONS = "tests/replay/source_rules/exemptions.toml"
 
 pytestmark = pytest.mark.timeout(400)  # mypy reads the whole application without a cache
 
