@@ -265,3 +265,12 @@ def test_reopen_acts_on_the_term_that_has_the_closure_and_names_one_that_remains
     )
     site.run(*reopen, "--across-terms")
     assert book(site, "Talk", "Fall", "2026-11-17 14-15", "Oak") == "ACCEPTED"
+
+
+def test_closing_a_room_that_the_year_has_removed_is_refused(site, tmp_path):
+    site.run("room", "close", "Oak", "--reason", "paint", "--on", "2027-01-05", "--across-terms", "--yes")
+    (tmp_path / "year.csv").write_text("Room,Seats\nOak,40\n")
+    site.run("term", "open", YEAR, "--rooms", tmp_path / "year.csv", "--yes")
+    refusal = refusal_of(site, *CLOSE_FOR_WINTER, "--move", "--yes")
+    assert "Traceback" not in refusal
+    assert "no room" in refusal and "Ash" in refusal

@@ -114,7 +114,9 @@ def _close_in_scratch_term(state: Fold, step: CorrectionStep) -> None:
     model = rooms_machine(state).inventory
     catalog = model.terms[step.command.term].catalog
     term = Term(str(uuid4()), model.opened_term_count + 1, catalog)
-    rooms = tuple(position for position, room in enumerate(catalog.ids) if room in step.command.closes)
+    # The step itself is refused if its term has removed one of the rooms.
+    current_positions = (position for position in range(len(catalog.ids)) if position not in catalog.missing)
+    rooms = tuple(position for position in current_positions if catalog.ids[position] in step.command.closes)
     periods = correction_times(step.command, step.calendar).periods()
     closure = events.Corrected(term.number, (), rooms, (), step.command.reason, at=periods)
     actor = step.command.actor
