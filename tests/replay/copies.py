@@ -73,11 +73,12 @@ def assert_agree(copies, probes):
 
     summary = _summary(first)
     for name, copy in others:
+        # Only the first copy has decided the probes so far, so this also reveals a decision that changes the state.
+        for part, value in _summary(copy).items():
+            assert_equal(part, {first_name: summary[part], name: value})
         for probe, decision in zip(probes, decisions, strict=True):
             if (other_decision := probe.decide(copy.machine)) != decision:
                 assert_equal(f"the decision of {probe.command}", {first_name: decision, name: other_decision})
-        for part, value in _summary(copy).items():
-            assert_equal(part, {first_name: summary[part], name: value})
     assert_same_snapshots(STATE, {name: encode_state(copy.state) for name, copy in copies.items()})
 
 
