@@ -30,6 +30,7 @@ from projections.rooms.events import is_operator
 from projections.rooms.history.store import RESULTS
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.availability import Availability
+from projections.rooms.queries.years import is_year
 from tests.property.bookings.campus import CATALOG, OPERATOR, to_hours, to_weeks
 from tests.property.bookings.operations import PATTERNS, TIMES
 
@@ -70,14 +71,18 @@ class Probe(NamedTuple):
             "answer": answer,
             "seq": getattr(decision, "seq", None),
             "is_refused": isinstance(decision, Refused),
+            "is_logged": isinstance(decision, Accepted),
             "events": [event.type for event in decision.events] if isinstance(decision, Accepted) else [],
         }
         if "causes" in self.expected:
             facts["causes"] = [stamp_of(event).cause for event in getattr(decision, "events", ())]
         if "single_rooms" in self.expected:
-            rooms = (*answer.classrooms, *answer.labs, *answer.mobile)
-            facts["single_rooms"] = {part for room in rooms for part in room.split("+")}
+            facts["single_rooms"] = parts_of((*answer.classrooms, *answer.labs, *answer.mobile))
         return {name: facts[name] if name in facts else getattr(answer, name, None) for name in self.expected}
+
+
+def parts_of(rooms):
+    return {part for room in rooms for part in room.split("+")}
 
 
 @cache
@@ -127,7 +132,7 @@ def _occupancy_probes(history, term, random):
         request = request._replace(classrooms=catalog.total, labs=catalog.labs_total)
         # All week, a room is not free even if its meetings fall outside the term's dates. The read model ignores those.
         is_predicted = requirements.hours or calendar is None
-        yield Probe(request, {"single_rooms": set(catalog.names(positions_in(free)))} if is_predicted else {})
+        yield Probe(request, {"single_rooms": parts_of(catalog.names(positions_in(free)))} if is_predicted else {})
 
 
 def _rows_of(history, term):
@@ -244,8 +249,11 @@ def _answer_probes(history, booking):
     coordinator = Attribution("carla", PROXY, role=f"faculty:{booking.faculty_id}")
     owner = Attribution(booking.owner, PROXY, role="requester")
     may_approve = history.rules(booking.term.name).open_to != OPERATORS
+    approval = {"events": ["Confirmed"] if may_approve else []}
+    if may_approve and is_year(history, booking.term.name):  # it depends on the date, so `OverlapProbes` predicts it
+        approval = {}
     for attribution, accept, reason, expected in (
-        (coordinator, True, "", {"events": ["Confirmed"] if may_approve else []}),
+        (coordinator, True, "", approval),
         (coordinator, False, "exam week", {"causes": [DECLINED]}),
         (coordinator, False, "", {"code": commands.BAD_FIELD}),
         (owner, False, "", {"causes": [WITHDRAWN]}),

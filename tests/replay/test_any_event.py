@@ -24,12 +24,14 @@ from projections.rooms.machine import NAME, RoomsMachine
 from projections.rooms.queries.event_log import EventLogReader
 from tests.property.bookings.campus import CATALOG, OPERATOR
 from tests.replay.generated_history import GeneratedHistory
+from tests.replay.overlap_history import OverlapHistory
 from tests.replay.readers import assert_same_past_answers
 from tests.replay.snapshot_fields import STATE, assert_same_snapshots
 from tests.unit.ops.log.stored_timetable import store
 from tests.unit.rooms.driver import Driver
 
 CURRENT = AllocationFilter(None, None, None, None, include_ended=False)
+HISTORY_IDS = "mixed", "overlapping"
 SEEDS = (100, 101)
 
 
@@ -50,11 +52,12 @@ class Recording(NamedTuple):
     allocations: list[dict[tuple[str, int, str], Allocation]]
 
 
-@pytest.fixture(scope="module")
-def recording(seed):
-    operations = GeneratedHistory(seed)
+@pytest.fixture(scope="module", params=[(GeneratedHistory, 120), (OverlapHistory, 50)], ids=HISTORY_IDS)
+def recording(request, seed):
+    new_history, length = request.param
+    operations = new_history(seed)
     with operations.reporting_failures():
-        for _ in range(120):
+        for _ in range(length):
             operations.step()
     batches, state = operations.campus.batches_after(0), Fold([RoomsMachine(CATALOG)])
     snapshots, allocations = [encode_state(state)], [{}]
@@ -129,11 +132,12 @@ def test_a17_later_events_do_not_change_the_view_of_an_earlier_one(recording):
 
 
 @pytest.mark.seeds(*SEEDS)
-def test_a17_closing_a_term_changes_no_answer_for_the_event_before_it(seed):
-    operations = GeneratedHistory(seed)
+@pytest.mark.parametrize(("new_history", "length"), [(GeneratedHistory, 100), (OverlapHistory, 40)], ids=HISTORY_IDS)
+def test_a17_closing_a_term_changes_no_answer_for_the_event_before_it(seed, new_history, length):
+    operations = new_history(seed)
     campus = operations.campus
     with operations.reporting_failures():
-        for _ in range(100):
+        for _ in range(length):
             operations.step()
     dropped_count = 0
     for term in [term for term in campus.history.terms.values() if term.closed_seq is None]:

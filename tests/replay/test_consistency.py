@@ -2,12 +2,7 @@
 
 from __future__ import annotations
 
-from contextlib import closing
-from functools import cache, partial
-from operator import call
-from pathlib import Path
 from random import Random
-from tempfile import TemporaryDirectory
 
 import pytest
 
@@ -19,123 +14,31 @@ from projections.rooms.directory.format_levels import SETTINGS_LEVEL
 from projections.rooms.directory.grants import LINK, Grant
 from projections.rooms.directory.state import Directory
 from projections.rooms.state.write_model import WriteModel
-from tests.replay.cluster import ReplicatedCampus
-from tests.replay.copies import Copy, QuickReplays, assert_agree
-from tests.replay.coverage import CONSTANTS, REQUIRED, Coverage, constant_fields, dicts_in
+from tests.replay.coverage import CONSTANTS, REQUIRED, constant_fields, dicts_in
 from tests.replay.dict_orders import ORDERED, UNORDERED, key_orders
-from tests.replay.expected_records import ExpectedRecords
 from tests.replay.generated_history import GeneratedHistory
-from tests.replay.probes import probes_for
-from tests.replay.readers import assert_same_answers
-from tests.unit.ops.command import aulario
+from tests.replay.history_checks import check_every_operation, check_long_history
 
 SEEDS = (0, 1, 2, 3, 4)
 OPERATIONS = 60
 LONG_SEEDS = (22, 28, 29, 38)
 LONG_OPERATIONS = 250
-OPERATIONS_BETWEEN_SAMPLES = 10
-OPERATIONS_BETWEEN_QUERIES = 30
-
-
-@pytest.fixture(scope="module")
-def check_once(pytestconfig):
-    """A function that checks a history only once, however many tests need its coverage."""
-    # The coverage tests do not run with other seeds, whose histories could fill the memory.
-    return call if pytestconfig.getoption("seeds") else cache(call)
 
 
 @pytest.fixture(scope="module")
 def coverages(check_once):
-    short = [check_once(check_every_operation, seed) for seed in SEEDS]
-    return short + [check_once(check_long_history, seed) for seed in LONG_SEEDS]
+    short = [check_once(check_every_operation, GeneratedHistory, seed, OPERATIONS) for seed in SEEDS]
+    return short + [check_once(check_long_history, GeneratedHistory, seed, LONG_OPERATIONS) for seed in LONG_SEEDS]
 
 
 @pytest.mark.seeds(*SEEDS)
 def test_a17_all_copies_agree_after_every_operation(seed, check_once):
-    check_once(check_every_operation, seed)
+    check_once(check_every_operation, GeneratedHistory, seed, OPERATIONS)
 
 
 @pytest.mark.seeds(*LONG_SEEDS)
 def test_a17_snapshots_of_a_long_history_agree_with_its_replay(seed, check_once):
-    check_once(check_long_history, seed)
-
-
-def check_long_history(seed):
-    """Run operations without a cluster, which is fast enough to reach rare states, and return their coverage."""
-    operations, random = GeneratedHistory(seed), Random(seed)
-    campus, expected, coverage = operations.campus, ExpectedRecords(), Coverage()
-    replay = Copy(campus.replay.state, campus.history)
-    older = replay.restored()
-    with operations.reporting_failures():
-        for number in range(1, LONG_OPERATIONS + 1):
-            operations.step()
-            expected.assert_matches(replay, campus.batches_after(expected.seq))
-            if number % OPERATIONS_BETWEEN_SAMPLES == 0:
-                restored = replay.restored()
-                copies = {
-                    "a replay": replay,
-                    "a new snapshot": restored,
-                    "older snapshots": older.catch_up_with(campus),
-                }
-                assert_agree(copies, probes_for(replay.history, campus.exchanges, random) + operations.probes())
-                coverage.add_restored(restored)
-                older = older.restored()
-        assert_same_answers({"a replay": replay, "older snapshots": older})
-    coverage.add_history(operations)
-    return coverage
-
-
-def check_every_operation(seed):
-    """Run random operations on a cluster whose network loses and reorders messages, and return their coverage."""
-    with TemporaryDirectory() as directory:
-        return check_cluster(seed, Path(directory))
-
-
-def check_cluster(seed, directory):
-    operations = GeneratedHistory(seed, partial(ReplicatedCampus, directory, seed))
-    campus, cluster, random = operations.campus, operations.campus.cluster, Random(seed)
-    replay = Copy(campus.replay.state, campus.history)  # follows the backup's log, from the first event on
-    quick_replays, expected, coverage = QuickReplays(), ExpectedRecords(), Coverage()
-    with closing(cluster), operations.reporting_failures():
-        for number in range(1, OPERATIONS + 1):
-            run_one_operation(operations)
-            primary = cluster.copy_in(cluster.primary)
-            restored, caught_up = primary.restored(), cluster.copy_on_disk(cluster.backup)
-            copies = {
-                "the primary": primary,
-                "the backup": cluster.copy_in(cluster.backup),
-                "a new snapshot": restored,
-                "an old snapshot plus the later events": caught_up,
-                "a replay": replay,
-            }
-            # Probes are commands that every copy must decide alike, and as the read model predicts.
-            assert_agree(copies, probes_for(replay.history, campus.exchanges, random) + operations.probes())
-            expected.assert_matches(replay, campus.batches_after(expected.seq))
-            quick_replays.assert_agree_with(replay.history, cluster.backup.log)
-            if number % OPERATIONS_BETWEEN_QUERIES == 0:
-                assert_same_answers({"a replay": replay, "a new snapshot": restored, "an old snapshot": caught_up})
-            if number % OPERATIONS_BETWEEN_SAMPLES == 0:
-                coverage.add_restored(restored)
-        coverage.add_history(operations)
-        coverage.occurrences += cluster.counts
-        data_dir = cluster.backup.disk.path
-
-    # The command itself chooses the terms to skip: those that are closed, or else those that `--term` does not name.
-    for options in [(), ("--term", random.choice(list(replay.history.terms)), "--all")]:
-        full, quick = (aulario("replay", data_dir, "-o", "json", *options, *flag) for flag in ((), ("--quick",)))
-        assert (full.returncode, quick.returncode) == (0, 0), full.stderr + quick.stderr
-        assert quick.stdout == full.stdout
-    return coverage
-
-
-def run_one_operation(operations):
-    cluster = operations.campus.cluster
-    if cluster.random.random() < 0.3:
-        cluster.save_snapshots(cluster.random.choice([cluster.primary, cluster.backup]))
-    if cluster.random.random() < 0.2:
-        cluster.inject_fault()  # a crash, a partition, a lost disk or a switchover
-    operations.step()  # also checks the result against a naive model, and each event with the independent audit
-    operations.campus.wait(0)  # until the backup has caught up
+    check_once(check_long_history, GeneratedHistory, seed, LONG_OPERATIONS)
 
 
 @pytest.mark.summary

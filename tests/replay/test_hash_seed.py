@@ -17,18 +17,27 @@ from tests.replay.bulk_history import BulkHistory
 from tests.replay.coverage import named_record
 from tests.replay.differences import assert_equal
 from tests.replay.generated_history import GeneratedHistory
+from tests.replay.overlap_history import OverlapHistory
 from tests.replay.snapshot_fields import HISTORY, STATE, assert_same_snapshots
 from tests.waiting import WITHIN_S
 
-STEPS, STEPS_BETWEEN_SNAPSHOTS = 120, 10
+STEPS_BETWEEN_SNAPSHOTS = 10
 BULK_ARGUMENTS = {"the bulk history": {}, "the bulk history with other rooms": {"seats": 60, "weeks": 14}}
+RANDOM_HISTORIES = {"mixed": (GeneratedHistory, 120), "overlapping": (OverlapHistory, 40)}
+"""The generators, each with its number of steps."""
 
 
 def record_history(name):
-    """Yield the operations of each step, and what they stored. `name` is in BULK_ARGUMENTS, or is like `seed 1`."""
+    """Yield the operations of each step, and what they stored. `name` is in BULK_ARGUMENTS, or is like `mixed 1`."""
     is_bulk = name in BULK_ARGUMENTS
-    history = BulkHistory(**BULK_ARGUMENTS[name]) if is_bulk else GeneratedHistory(int(name.removeprefix("seed ")))
-    steps = history.steps() if is_bulk else (history.step() for _ in range(STEPS))
+    if is_bulk:
+        history = BulkHistory(**BULK_ARGUMENTS[name])
+        steps = history.steps()
+    else:
+        kind, seed = name.split()
+        new_history, length = RANDOM_HISTORIES[kind]
+        history = new_history(int(seed))
+        steps = (history.step() for _ in range(length))
     campus, seq, operation_count = history.campus, 0, 0
     with reporting_operations(name, history.log):
         for number, _ in enumerate(steps, 1):
@@ -43,6 +52,8 @@ def record_history(name):
             if is_bulk or number % STEPS_BETWEEN_SNAPSHOTS == 0:
                 stored[STATE] = encode_state(campus.replay.state)
                 stored[HISTORY] = encode_state(campus.history)
+                if isinstance(history, OverlapHistory):  # a refusal is not logged, but names one of several terms
+                    stored["the decisions"] = [probe.decide(campus.machine) for probe in history.probes()]
             yield history.log[operation_count:], stored
             operation_count = len(history.log)
 
@@ -68,13 +79,17 @@ def record_or_return_error(histories):
 
 @pytest.mark.seeds(1)
 def test_log_and_snapshots_do_not_depend_on_the_python_hash_seed(seed):
-    histories = (*BULK_ARGUMENTS, f"seed {seed}")
+    # A set of two or three terms often has the same order under both hash seeds, so more of these histories run.
+    random_histories = f"mixed {seed}", *(f"overlapping {seed + offset}" for offset in range(3))
+    histories = (*BULK_ARGUMENTS, *random_histories)
     # The processes run the histories in opposite orders, so that each history finds other values in the caches.
     recordings = {
         "hash seed 1 in UTC-11": record_in_new_process(histories, PYTHONHASHSEED="1", TZ="WEST+11"),
         "hash seed 2 in UTC+13": record_in_new_process(histories[::-1], PYTHONHASHSEED="2", TZ="EAST-13"),
     }
-    assert [len(recording[f"seed {seed}"]) for recording in recordings.values()] == [STEPS, STEPS]
+    for history in random_histories:
+        _, length = RANDOM_HISTORIES[history.split()[0]]
+        assert [len(recording[history]) for recording in recordings.values()] == [length, length]
     for history in histories:
         assert_same_recordings(recordings, history)
 

@@ -1,0 +1,35 @@
+"""All copies agree, with each other and with a naive model, in histories of a year and overlapping terms."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.replay.history_checks import check_every_operation, check_long_history
+from tests.replay.overlap_history import WEIGHTS, OverlapHistory
+from tests.replay.overlap_situations import Situation
+
+SEEDS = (3,)
+STEPS = 30
+LONG_SEEDS = (0, 4, 5, 8)
+LONG_STEPS = 60
+STEPS_BETWEEN_SAMPLES = 3
+
+
+@pytest.mark.seeds(*SEEDS)
+def test_a17_all_copies_of_overlapping_terms_agree_after_every_step(seed):
+    check_every_operation(OverlapHistory, seed, STEPS)
+
+
+@pytest.mark.seeds(*LONG_SEEDS)
+def test_a17_snapshots_of_overlapping_terms_agree_with_their_replay(seed, check_once):
+    check_once(check_long_history, OverlapHistory, seed, LONG_STEPS, STEPS_BETWEEN_SAMPLES)
+
+
+@pytest.mark.summary
+def test_those_histories_include_every_operation_and_every_situation_between_terms(check_once):
+    seen = set()
+    for seed in LONG_SEEDS:
+        seen.update(check_once(check_long_history, OverlapHistory, seed, LONG_STEPS, STEPS_BETWEEN_SAMPLES).occurrences)
+    # The operations that aim at another term's rooms are usually refused, which is one of the situations.
+    required = {*Situation, *WEIGHTS} - {"close_used_room", "move_into_used_room"}
+    assert required - seen == set(), "these never happen; generate them, or choose other seeds"
