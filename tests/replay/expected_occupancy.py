@@ -62,7 +62,9 @@ class ExpectedOccupancy:
 
     def free_rooms(self, term, meetings):
         rooms = self.single_rooms(term)
-        return {room for room in rooms if not any(self.uses_during(term, room, each) for each in meetings)}
+        for meeting in meetings:
+            rooms = [room for room in rooms if not self.uses_during(term, room, meeting)]
+        return set(rooms)
 
     def find_collision(self, uses):
         """Return one of a term's uses with a simultaneous use by another term, or None. Two closures do not collide."""
@@ -107,7 +109,8 @@ class ExpectedOccupancy:
         blocking = {use.holder for use in past_uses(history, term, self.seq)}
         past = [(holder, when) for holder, when in past_occupants(history, term, self.seq) if holder in blocking]
         for holder, when in (*occupants(history, term, self.seq), *past):
-            room, booking = term.catalog.rooms[holder.position], history.booking(holder.row)
+            room = term.catalog.rooms[holder.position]
+            booking = history.booking(holder.row)
             key, is_pending_request = booking.key, booking.is_pending_request
             for meeting in _meetings(when._replace(calendar=calendar)):
                 for part in room.parts or (room.id,):

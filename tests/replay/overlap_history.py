@@ -27,7 +27,10 @@ class OverlapHistory:
     """It has the interface of `GeneratedHistory`. `succeeded` also counts each `Situation` that occurs."""
 
     def __init__(self, seed, new_campus=Campus):
-        self.seed, self.log, self.commands, self.succeeded = seed, [], [], Counter()
+        self.seed = seed
+        self.log = []
+        self.commands = []
+        self.succeeded = Counter()
         self._random = Random(f"overlap {seed}")
         self.campus = new_campus(overlap_operations.DAYS[self._random.randrange(14)])
         self._operations = overlap_operations.OverlapOperations(self._random, self.campus)

@@ -47,12 +47,14 @@ class OverlapOperations(ExamOperations):
     """Each method named in WEIGHTS returns a command, or a list of them, for the term of `choose_term`."""
 
     def choose_term(self, occupancy):
-        self._occupancy, self._term = occupancy, self._choice(self._open_terms())
+        self._occupancy = occupancy
+        self._term = self._choice(self._open_terms())
 
     def first_commands(self):
         """Open a year, which may end while the terms run, two terms that overlap, and often a third after a gap."""
         first = FIRST_MONDAY - timedelta(weeks=self._choice([1, 20, 46]))
-        year, dates = year_name(first), {"first": str(first), "last": str(last_day_of_year(first))}
+        year = year_name(first)
+        dates = {"first": str(first), "last": str(last_day_of_year(first))}
         opening = [
             commands.OpenTerm("open year", year, (*ROOMS, LAB, *PARTS, JOINED_ROOM), OPERATOR),
             commands.SetTermRules("rule year", year, OPERATOR, open_to=self._choice(OPEN_TO), published=True),
@@ -61,7 +63,8 @@ class OverlapOperations(ExamOperations):
         groups = [opening]
         terms = ("classes", 7, 35), ("exams", 34, 49), ("summer", 56, 70)
         for term, first_day, last_day in terms[: self._choice([2, 3, 3])]:
-            first, last = DAYS[first_day - self._random.randrange(3)], DAYS[last_day + self._random.randrange(3)]
+            first = DAYS[first_day - self._random.randrange(3)]
+            last = DAYS[last_day + self._random.randrange(3)]
             listing = commands.OpenTerm(f"open {term}", term, self._room_list(), OPERATOR)
             groups.append([listing, commands.SetTermDates(f"date {term}", term, OPERATOR, str(first), str(last))])
         self._random.shuffle(groups)
@@ -107,7 +110,8 @@ class OverlapOperations(ExamOperations):
 
     def relist_term(self):
         """Add a room that other terms may use, or remove one, or change its seats."""
-        rooms, room = {each.id: each for each in self._rooms(self._term)}, self._choice(ROOMS)
+        rooms = {each.id: each for each in self._rooms(self._term)}
+        room = self._choice(ROOMS)
         if room.id in rooms and len(rooms) > 4 and self._happens(0.5):
             del rooms[room.id]
         else:
@@ -165,7 +169,8 @@ class OverlapOperations(ExamOperations):
         return request._replace(term=year, attribution=self._sender(faculty_actor(request.faculty_id)))
 
     def move_into_used_room(self):
-        booking, use = self._booking("confirmed"), self._use_of_other_term()
+        booking = self._booking("confirmed")
+        use = self._use_of_other_term()
         room = booking.term.catalog.ids[booking.placements[0].room]
         return self._correction(booking, changes=(Change(*booking.key, room, use.room),))
 
@@ -173,7 +178,8 @@ class OverlapOperations(ExamOperations):
         """Move a class, or one of its meetings, to a time at which another term has its room."""
         use = self._use_of_own_term()
         day, start, end = meeting = self._use_of_other_term(rooms=[use.room]).meeting
-        amendment, limits = Amendment(*use.booking, hours=to_hours([(day.weekday(), start, end)])), {}
+        amendment = Amendment(*use.booking, hours=to_hours([(day.weekday(), start, end)]))
+        limits = {}
         if self._happens(0.5):
             amendment = Amendment(*use.booking, dates=to_dates([meeting]))
             limits = {"first": str(use.meeting.day), "last": str(use.meeting.day)}
@@ -243,7 +249,8 @@ class OverlapOperations(ExamOperations):
         )
 
     def _request(self, requirements):
-        faculty_id, program_id = self._choice(FACULTIES), self._random.randint(1, 6)
+        faculty_id = self._choice(FACULTIES)
+        program_id = self._random.randint(1, 6)
         names = faculty_id, f"F{faculty_id}", program_id, f"Course {program_id}"
         sender = self._sender(OPERATOR)
         return Reserve(self._new_id(), *names, self._term, 1, 0, fit=requirements, accept=True, attribution=sender)

@@ -65,7 +65,8 @@ class OverlapProbes:
 
     def _request_probes(self, term, meetings, days):
         """Ask for all rooms that are free at single meetings, on whole days, and every week."""
-        calendar, availability = self._occupancy.calendars[term], Availability.of(self._history, term)
+        calendar = self._occupancy.calendars[term]
+        availability = Availability.of(self._history, term)
         catalog = availability.catalog
         singles = [*meetings, *(Meeting(day, 0, 1_440) for day in days)]
         requests = [(Requirements(dates=to_dates([meeting])), [meeting]) for meeting in singles]
@@ -144,7 +145,8 @@ class OverlapProbes:
 
     def _gap_probes(self, year):
         """Send a faculty's requests for the days around each end of a term."""
-        calendar, rules = self._occupancy.calendars[year], self._history.rules(year)
+        calendar = self._occupancy.calendars[year]
+        rules = self._history.rules(year)
         gaps = gaps_between_terms(self._history, self._today)
         days = sorted({day + timedelta(offset) for day in self._boundary_days for offset in (-1, 0, 1)})
         for day in days:
@@ -175,7 +177,9 @@ class OverlapProbes:
 
     def _check_closures_of_other_terms(self, term):
         """Compare the closures that a term's pages list for other terms."""
-        calendar, listed, expected = self._occupancy.calendars[term], set(), set()
+        calendar = self._occupancy.calendars[term]
+        listed = set()
+        expected = set()
         for other, closure in closures_of_other_terms(self._history, term, date.min):
             listed.update((other, closure.room, day) for day, *_ in closure.when.occurrences() if day in calendar)
         for use in self._uses:

@@ -40,7 +40,8 @@ class Situation(StrEnum):
 
 def situations_of_change(kind, command, answer, before, after):
     """Yield the situations of a logged command. `before` and `after` are instances of `ExpectedOccupancy`."""
-    old_pairs, new_pairs = before.overlapping_pairs(), after.overlapping_pairs()
+    old_pairs = before.overlapping_pairs()
+    new_pairs = after.overlapping_pairs()
     if isinstance(command, SetTermDates) and command.term in before.calendars:
         if new_pairs - old_pairs:
             yield Situation.NEW_OVERLAP
@@ -62,7 +63,8 @@ def situations_of_change(kind, command, answer, before, after):
 
 def _rooms_unused_by_own_term(request, occupancy):
     [(day, start, end)] = request.fit.dates
-    meeting, rooms = Meeting(date.fromisoformat(day), start, end), set()
+    meeting = Meeting(date.fromisoformat(day), start, end)
+    rooms = set()
     for room in occupancy.single_rooms(request.term):
         if all(use.term != request.term for use in occupancy.uses_during(request.term, room, meeting)):
             rooms.add(room)
@@ -84,7 +86,7 @@ def situations_of_refusal(command, answer):
 
 def situations_of_plan(correction, commands):
     steps = [command for command in commands if isinstance(command, CorrectPlacements)]
-    terms_with_moves = {step.term for step in steps if any(change.to for change in step.changes)}
+    terms_with_moves = {step.term for step in steps for change in step.changes if change.to}
     if correction.closes and len(terms_with_moves) > 1:
         yield Situation.MOVES_IN_TWO_TERMS
     if any(step.closes and first_day_in_name(step.term) for step in steps):
