@@ -18,7 +18,7 @@ from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_closures import closures_on
 from projections.rooms.queries.event_log import EventLogReader
 from projections.rooms.queries.undo import UndoRefused, inverse_of
-from tests.unit.ops.log.test_closure_audit import ASH, ELM, HALL, OAK, OPERATOR, YEAR, Campus
+from tests.unit.ops.log.year_campus import ASH, ELM, HALL, OAK, OPERATOR, YEAR, Campus
 
 CURIE = OAK._replace(id="Curie")
 ENGLISH = get_translations("en")
