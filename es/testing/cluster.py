@@ -332,7 +332,6 @@ class SimulatedCluster(SimulatedWorld):
             node.log, self.machines(), self.timing, self.clock(node.name), None, self.min_copies
         )
         node.heard = set()
-        node.log_times = TakeoverTimeCheck()
         self._tick_and_reschedule(node, node.lives)
 
     def _tick_and_reschedule(self, node: SimulatedNode, run_number: int) -> None:
@@ -557,6 +556,7 @@ class SimulatedCluster(SimulatedWorld):
         self.checker.on_durable_promise(node.name, node.durable_promise)
         node.lives += 1
         node.replica = None
+        node.log_times = TakeoverTimeCheck()
         node.paused_until_us = 0
 
     # -- cluster state
