@@ -11,6 +11,7 @@ from random import Random
 import pytest
 
 from projections.rooms.commands import (
+    NOT_FREE,
     Amendment,
     Answer,
     Change,
@@ -124,6 +125,31 @@ def assert_copies_decide(commands, probes):
         assert seq, answer
     replay = Copy(campus.replay.state, campus.history)
     assert_agree({"a replay": replay, "a snapshot": replay.restored()}, probes)
+
+
+OCCUPANTS = {
+    "none": [],
+    "hold": [request("A", accept=False)],
+    "hold of the whole term": [request("A", None, accept=False)],
+    "weekly booking": [request("A")],
+    "booking of the whole term": [request("A", None)],
+    "closure of the whole term": [Correct("close", "main", OPERATOR, "test", closes=("A",))],
+    "closure without an end": [correction("close", closes=("A",), first="2026-09-28")],
+}
+
+
+@pytest.mark.parametrize("occupant", OCCUPANTS.values(), ids=OCCUPANTS)
+def test_no_kind_of_occupant_may_grow_over_another_terms_booking(occupant):
+    commands = [
+        OpenTerm("open main", "main", room_list("AB"), OPERATOR),
+        OpenTerm("open other", "other", room_list("BA"), OPERATOR),
+        SetTermDates("date main", "main", OPERATOR, "2026-09-07", "2026-10-02"),
+        SetTermDates("date other", "other", OPERATOR, "2026-10-05", "2026-10-30"),
+        request("A", term="other")._replace(transaction_id="other"),
+        *occupant,
+    ]
+    extension = SetTermDates("extend", "main", OPERATOR, last="2026-10-16")
+    assert_copies_decide(commands, [Probe(extension, {"code": NOT_FREE if occupant else None})])
 
 
 def test_releasing_some_weeks_of_a_room_keeps_its_other_weeks_taken():
