@@ -21,7 +21,7 @@ REMEDY: Final = (
 def lacks_address(address: str) -> bool:
     """Return whether `address` is an IPv4 address that this machine does not have."""
     try:
-        socket.inet_pton(socket.AF_INET, address)
+        socket.inet_pton(socket.AF_INET, address)  # `bind` would look up a host name
         with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
             probe.bind((address, 0))
     except OSError as error:

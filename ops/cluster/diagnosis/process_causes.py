@@ -90,9 +90,10 @@ def find_unresolved_names(cluster: Observations) -> Iterator[DetectedCause]:
 
 def find_lost_address(cluster: Observations) -> Iterator[DetectedCause]:
     """Yield a cause if the observer's machine lacks its configured address. No other machine can know that."""
-    address, machine = cluster.observer.get("lost_address"), cluster.observer["machine"]
+    address = cluster.observer.get("lost_address")
     if address is None:
         return
+    machine = cluster.observer["machine"]
     labels = cluster.processes_on(machine)
     # If a process answers at that address, the observer is another machine with a copy of the directory.
     if cluster.answering_processes.isdisjoint(labels):
