@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import secrets
 import shutil
@@ -26,7 +27,7 @@ BASE_PORTS_TRIED: Final = range(20_000, 32_000, BASE_PORTS)
 
 CLAIMS_KEPT: Final = 6
 _claims: dict[int, int] = {}
-"""The blocks of ports most recently claimed by this process, by first port, with the descriptors that hold them."""
+"""The blocks of ports claimed by this process, oldest first, by first port, with the descriptors that hold them."""
 
 
 @dataclass(slots=True)
@@ -92,8 +93,7 @@ def find_free_base_port(ports: int = BASE_PORTS) -> int:
 def _reserve_ports_if_free(ports: range) -> bool:
     """Reserve every block of `ports` host-wide. Return False if one is reserved by another process or a port is in use.
 
-    A reservation is needed because the ports appear free until the cluster listens on them. It comes first, because
-    probing connects to whatever listens there.
+    A reservation is needed because the ports appear free until the cluster listens on them, and while it restarts.
     """
     with ExitStack() as claims:
         new = {
@@ -110,11 +110,23 @@ def _reserve_ports_if_free(ports: range) -> bool:
             return False
         for block in ports[::BASE_PORTS]:
             _claims[block] = new[block].detach() if block in new else _claims.pop(block)
-    while len(_claims) > CLAIMS_KEPT:
-        os.close(_claims.pop(next(iter(_claims))))
+    _release_unused_claims()
     return True
 
 
+def _release_unused_claims() -> None:
+    """Release the blocks on which nothing listens, except the newest, whose clusters may not have started yet."""
+    for block in list(_claims)[:-CLAIMS_KEPT]:
+        if all(map(_is_port_free, range(block, block + BASE_PORTS))):
+            os.close(_claims.pop(block))
+
+
 def _is_port_free(port: int) -> bool:
+    """Probe by binding, which a server on that port does not notice."""
     with socket.socket() as probe:
-        return probe.connect_ex((HOST, port)) != 0
+        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        try:
+            probe.bind((HOST, port))
+        except OSError as error:
+            return error.errno != errno.EADDRINUSE
+    return True

@@ -13,7 +13,7 @@ import pytest
 from nodes.config.cluster import BASE_PORTS
 from ops.lab import scratch_directory as scratch_directory_module
 from ops.lab.check_results import UnsupportedHost
-from ops.lab.scratch_directory import find_free_base_port, scratch_directory
+from ops.lab.scratch_directory import CLAIMS_KEPT, find_free_base_port, scratch_directory
 
 RESERVE_PORTS = (
     "from ops.lab.scratch_directory import find_free_base_port; print(find_free_base_port(), flush=True); input()"
@@ -67,3 +67,28 @@ def test_port_search_skips_a_port_block_reserved_by_another_process(monkeypatch:
         claim.bind(f"\0aulario-ports-{other_base_port}")
         assert find_free_base_port(BASE_PORTS + 1) == own_base_port
     assert other_base_port not in probed
+
+
+def is_reserved(base_port: int) -> bool:
+    with socket.socket(socket.AF_UNIX) as probe:
+        try:
+            probe.bind(f"\0aulario-ports-{base_port}")
+        except OSError:
+            return True
+    return False
+
+
+def test_ports_stay_reserved_while_a_server_listens_on_one(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Otherwise another process could take them while the server restarts."""
+    own_blocks = range(12_000, 20_000, BASE_PORTS)
+
+    def reserve(index: int) -> int:
+        monkeypatch.setattr(scratch_directory_module, "BASE_PORTS_TRIED", own_blocks[index:])
+        return find_free_base_port()
+
+    monkeypatch.setattr(secrets, "randbelow", lambda _: 0)
+    used_base_port, unused_base_port = reserve(0), reserve(2)
+    with socket.create_server(("127.0.0.1", used_base_port + 7)):
+        for count in range(2, 2 + CLAIMS_KEPT):
+            reserve(2 * count)
+    assert (is_reserved(used_base_port), is_reserved(unused_base_port)) == (True, False)
