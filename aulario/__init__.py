@@ -1,7 +1,7 @@
 """The Python interface of Aulario: `connect` to a cluster, or `open_log` of a backup (docs/reference/python.md).
 
-This package also provides the `aulario` command. In a wheel it contains `es`, `projections`, `nodes`, `ops` and
-`grafana`. `aulario.pth` makes them importable under those names unless another installed package already uses the name.
+This package also provides the `aulario` command. In a wheel it contains `es`, `projections`, `nodes`, `ops`,
+`grafana` and `docs`. `aulario.pth` makes them importable under those names unless another installed package has one.
 """
 
 from typing import TYPE_CHECKING

@@ -92,6 +92,7 @@ class WebApp:
     folder                   contains `templates/`, loaded as `NAME/…`, and `static/`, served at `/static/NAME/`
     lifespan                 context manager entered before the first request is served and exited after the last
     search_path              path of a search page that takes `?q=`, for the field in the header
+    help_path                path of the signed-in person's guide, for the link in the header
     read_seq                 returns the sequence number of the last event that the pages reflect
     own_authentication_path  path prefix under which this application does its own authentication
     public_path              path under which its pages need no sign-in
@@ -114,6 +115,7 @@ class WebApp:
     public_path: str | None = None
     requester_navigation: Sequence[NavigationEntry] = ()
     university: str = ""
+    help_path: str | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -211,7 +213,7 @@ def render_template(request: Request, template: str, status: int = 200, **values
         person               the signed-in person (ops.web.authentication.SignedInUser), or None
         university           the university's name, or "" if it is not set
         asked_for            the query parameters
-        navigation, state, place, language, here, search_path     used by base.html
+        navigation, state, place, language, here, search_path, help_path     used by base.html
     """
     site: SiteContext = request.app.state.site
     texts = translations_for(request)
@@ -241,6 +243,7 @@ def render_template(request: Request, template: str, status: int = 200, **values
         "languages": LANGUAGES,
         "here": sessions.path_and_query(request.url),
         "search_path": next((part.search_path for part in site.apps if part.search_path), None),
+        "help_path": next((part.help_path for part in site.apps if part.help_path), None),
     }
     return HTMLResponse(site.templates.get_template(template).render(common_values | values), status)
 

@@ -1,4 +1,4 @@
-"""The wheel includes the templates, texts and scripts of the web interface."""
+"""The wheel includes the templates, texts, scripts and manual of the web interface."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import pty
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
-from urllib.request import urlopen
+from urllib.request import Request, urlopen
 
 from ops.lab.scratch_directory import find_free_base_port
 from tests.bench.page_reader import signed_in
@@ -43,15 +43,19 @@ def test_installed_package_serves_the_web_pages(from_wheel: Environment) -> None
     process = from_wheel.run("aulario", "init", "--dir", "pages", "--base-port", find_free_base_port())
     assert process.returncode == 0, process.stderr
     with web(from_wheel, *pty.openpty()) as link:
-        signed_in(link)
+        cookie, _ = signed_in(link)
         for file in ("static/live.js", "static/rooms/campus.js", "static/rooms/rooms.css"):
             fetch(link, file)
+        assert b'<img src="/ayuda/pictures/week.webp"' in fetch(link, "ayuda", cookie)
+        assert fetch(link, "ayuda/pictures/week.webp", cookie).startswith(b"RIFF")
     with web(from_wheel, *os.pipe()) as printed:
         assert "#" not in printed, "only a terminal gets an address that signs in"
         assert "aulario web link --dir" in printed
         fetch(printed, "status")
 
 
-def fetch(printed: str, file: str) -> None:
+def fetch(printed: str, file: str, cookie: str = "") -> bytes:
     """Fetch a file from the web server. Raises an error if it is missing or too slow."""
-    urlopen(f"{printed.partition('entrar')[0]}{file}", timeout=WITHIN_S).close()
+    request = Request(f"{printed.partition('entrar')[0]}{file}", headers={"Cookie": cookie})
+    with urlopen(request, timeout=WITHIN_S) as response:
+        return response.read()

@@ -40,7 +40,7 @@ def test_editable_installation_adds_only_the_checkout_to_the_path(in_place: Envi
 
 
 def test_wheel_contains_every_module_and_data_file(wheel: Path) -> None:
-    command = ["git", "ls-files", *PACKAGES, "grafana", ":!grafana/source"]
+    command = ["git", "ls-files", *PACKAGES, "docs", "grafana", ":!grafana/source"]
     process = subprocess.run(command, cwd=REPOSITORY, check=True, capture_output=True, text=True, timeout=WITHIN_S)
     tracked = process.stdout.split()
     assert {"ops/data/programs.csv", "grafana/dashboards/cluster.json"} < set(tracked)

@@ -115,7 +115,7 @@ def test_no_timetable_route_answers_unless_the_setting_is_on(site, tmp_path):
     assert {path for _, path in routes} > {"/horario", "/horario/semana"}
     for method, path in routes:
         assert path.startswith("/horario") and (method == "GET" or path == "/horario/idioma")
-        for url in urls_of(path, {"rest": ["static/style.css"]}):
+        for url in urls_of(path, {"rest": ["static/style.css"], "name": ["use/student.md"]}):
             reply = private.send(url, method)
             assert (reply.status, reply.location.startswith("/entrar?"), reply.text) == (303, True, "")
 

@@ -14,6 +14,8 @@ from tests.web.routes import PARAMETERS, all_routes, websocket_status
 ALLOWED = {
     "GET /",
     "GET /sesion",
+    "GET /ayuda",
+    "GET /ayuda/{name:path}",
     "GET /aulas",
     "GET /aulas/semana",
     "GET /aulas/semana.ics",
@@ -56,6 +58,8 @@ WITHOUT_SESSION = {
     "GET /horario/semana",
     "GET /horario/semana.ics",
     "GET /horario/buscar",
+    "GET /horario/ayuda",
+    "GET /horario/ayuda/{name:path}",
     "GET /horario/{rest:path}",
     "POST /horario/idioma",
 }

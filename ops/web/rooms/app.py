@@ -21,7 +21,7 @@ from ops.web.live.cluster_status import ClusterStatusCache
 from ops.web.live.log_follower import LogFollower
 from ops.web.live.log_verification import LogVerifier
 from ops.web.live.overviews import publish_hourly_ticks
-from ops.web.rooms.pages import today, tour
+from ops.web.rooms.pages import manual, today, tour
 from ops.web.rooms.pages.administration import (
     access,
     between_terms,
@@ -127,6 +127,7 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
             *log.build_routes(follower, map_builder, verifier),
             *access.build_routes(config, follower.history),
             *system_status.build_routes(follower, ClusterStatusCache(config, directory)),
+            *manual.build_routes(),
         ],
         navigation=[
             NavigationEntry(today.PATH, "today.title"),
@@ -153,6 +154,7 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
         freshness=lambda: _follower_freshness(follower),
         read_seq=lambda: follower.history.seq,
         search_path=SEARCH_PATH,
+        help_path=manual.PATH,
         own_authentication_path=FEED_PATH,
         public_path=public_timetable.PATH if config.web.public_timetable else None,
         university=config.web.university,

@@ -1,4 +1,4 @@
-"""/horario: the day grid, the dated week and the search for visitors, if `[web] public_timetable` is set.
+"""/horario: the day grid, the dated week, the search and the guide for visitors, if `[web] public_timetable` is set.
 
 Everything that these pages need is under the same path, so that a proxy opens only that one.
 """
@@ -20,6 +20,7 @@ from starlette.responses import Response
 from ops.config import time_zone
 from ops.web import server
 from ops.web.live.log_follower import LogFollower
+from ops.web.rooms.pages import manual
 from ops.web.rooms.pages.schedules.calendars import refusal_until_log_is_read
 from ops.web.rooms.pages.schedules.dated_week import render_week_page
 from ops.web.rooms.pages.schedules.day import render_day_page
@@ -42,6 +43,7 @@ _FILES: Final = {
     "icon.svg": server.HERE / "static/icon.svg",
     "style.css": server.HERE / "static/style.css",
     "rooms/copy.js": _ROOMS_STATIC / "copy.js",
+    "rooms/manual.css": _ROOMS_STATIC / "manual.css",
     "rooms/schedule.css": _ROOMS_STATIC / "schedule.css",
     "rooms/schedule.js": _ROOMS_STATIC / "schedule.js",
     "rooms/timetable.js": _ROOMS_STATIC / "timetable.js",
@@ -89,6 +91,9 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         render = partial(render_calendar_file, request, follower.history, map_builder, VISITORS, parts)
         return refusal_until_log_is_read(follower) or await render_or_refuse(request, render)
 
+    async def serve_guide(request: Request) -> Response:
+        return await render_or_refuse(request, partial(manual.render_student_guide, request, VISITORS))
+
     async def render_or_refuse(request: Request, render: Callable[[], Response]) -> Response:
         try:
             return await throttle.run(render)
@@ -107,6 +112,8 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         build_page_route(VISITORS.week_path, partial(render_week_page, cache=parts), shared_sections_max=1),
         PageRoute(f"{VISITORS.week_path}.ics", serve_calendar, Access.PUBLIC),
         build_page_route(f"{PATH}/buscar", partial(render_search_page, cache=parts)),
+        PageRoute(PATH + manual.PATH, serve_guide, Access.PUBLIC),
+        PageRoute(PATH + manual.PATH + "/{name:path}", serve_guide, Access.PUBLIC),
         PageRoute(f"{PATH}/idioma", set_language_cookie, Access.PUBLIC, methods=["POST"]),
         PageRoute(PATH + "/{rest:path}", serve_static_or_404, Access.PUBLIC),
     ]
