@@ -72,7 +72,7 @@ def test_only_an_operator_who_agrees_opens_a_year(site):
     assert refused.returncode == 2
     assert "is not within the term" in refused.stderr and "--open-year" in refused.stderr
     reply = put(site, "talk", dates=[GAP])
-    assert reply.status == 422 and "after opening the calendar for 2026-08-31" in reply.json["detail"]
+    assert reply.status == 422 and "after opening the year from 2026-08-31" in reply.json["detail"]
     with aulario.connect(site.cluster.directory) as client, pytest.raises(aulario.InvalidArgument, match="operator"):
         client.book("Talk", faculty=1, when=GAP)
     for options, message in (

@@ -93,7 +93,7 @@ def conflict_in_words(conflict: NameConflict, translate: Translations, *, for_co
 
 
 def term_in_words(term: RoomsOfTerm, translate: Translations, *, for_command: bool = False) -> str:
-    """Name a term within a sentence. Commands call a year a calendar, as in their prompts."""
+    """Name a term within a sentence. Commands identify a year by its dates, as in their prompts."""
     if for_command and term.is_year and term.calendar is not None:
         return translate("room_names.year", first=term.calendar.first, last=term.calendar.last)
     return term_in_sentence(term.name, translate)

@@ -99,8 +99,8 @@ def request(cluster: ClusterOptions, faculty_id: int | None, term: str | None, o
     meetings, even during a break. This needs a term with dates. Without a log on this machine, include the year.
 
     Without --term, dates outside the current term go to the first published term that contains them all, or else to
-    the calendar for their year, which ignores the terms' breaks. An operator is asked before that calendar is opened.
-    This needs a log on this machine.
+    their year, which ignores the terms' breaks. An operator is asked before a year is opened. This needs a log on this
+    machine.
 
     If the program or term looks like a misspelling of an existing one, or the program already has rooms from an
     identical request, you are asked to confirm. Without a terminal, a note is printed instead.

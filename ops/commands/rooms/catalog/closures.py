@@ -67,7 +67,7 @@ def close(
     the meetings for which no room is free are left without one.
 
     --across-terms moves each term's meetings in a step of its own, and closes the rooms last. If a step fails, repeat
-    the command. For dates outside every term, you are asked once whether to open the calendar for that year.
+    the command. For dates outside every term, you are asked once whether to open their year.
 
     \b
     Examples:
