@@ -7,6 +7,30 @@ bookings. The rules, in order:
 2. Rows continue bookings (`continued_bookings`), and those bookings decide the list's kind.
 3. A list covers only the bookings of its kind. If its kind is unsure, it covers none.
 4. A row counts as short or long like the booking that it continues (`row_kinds`).
+
+Rows continue a booking of their section if they have half of its meetings, its first meetings, or its remaining weeks
+at other hours. Past meetings that a list omits do not count. An exam stays one while it gains dates, up to six weeks.
+
+A list has classes if it has a weekly row of four weeks or more, or continues at least half of the running classes. It
+has exams if it continues mostly exams, or has only new rows of at most three weeks. It is unsure if it fits both.
+
+For example, a list has a row for each date, omits past meetings, and its classes meet weekly for ten weeks. In week 9,
+each class has two rows, which continue its booking, so the list has classes. In week 10, each has one row, which could
+also be a final exam in its last meeting, so the list is unsure.
+
+If a list has two readings, this module and `row_kinds` keep the bookings of both:
+
+- It gives each class one last meeting, like finals. A class that leaves the list, drops a meeting or changes its
+  weekday keeps its old booking, and a cross-listed class keeps a section that leaves.
+- It cuts a weekly class to its last date, and changes its size or title, like an exam. The row gets a second room.
+- It has only short rows, and lacks most classes, or a class that ends after the list's last week, like exams in some
+  classes' last meetings. Those classes are not missing.
+- It lacks most classes, and gives a section up to six dates at new times, fewer than its class has weeks, like a
+  series of tests. The dates get a new booking, and the class stays.
+- It has mostly exams without titles of their own in the only week that their classes have left, like those classes at
+  new times. No exam is missing, and one that moves into that week is booked on both dates.
+- It has a new short row for a section whose short booking came from the other list, like a new date for that booking.
+  Both are booked.
 """
 
 from __future__ import annotations
