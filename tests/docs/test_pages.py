@@ -11,7 +11,7 @@ from nodes.rooms.wire.schema import FORBIDDEN, NOT_ACTIVE, STATUSES
 from projections.rooms import commands
 
 ROOT = Path(__file__).parents[2]
-PATTERNS = ("*.md", "docs/**/*.md", "tests/*.md")
+PATTERNS = ("*.md", "docs/**/*.md", "tests/**/*.md")
 PAGES = {str(page.relative_to(ROOT)): page for pattern in PATTERNS for page in ROOT.glob(pattern)}
 REPLICATION = PAGES["docs/internals/replication.md"].read_text(encoding="utf-8")
 
