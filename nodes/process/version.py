@@ -1,4 +1,4 @@
-"""Aulario's version: `0.10.0` for the commit tagged `v0.10.0`, and `0.10.0+DATE.TIME` for any other commit.
+"""Aulario's version: `0.11.0` for the commit tagged `v0.11.0`, and `0.11.0+DATE.TIME` for any other commit.
 
 The suffix lets `aulario status` tell two builds apart, and makes pip install a later commit as an upgrade.
 
@@ -14,7 +14,7 @@ from importlib import metadata
 from pathlib import Path
 from typing import Final
 
-RELEASE: Final = "0.10.0"
+RELEASE: Final = "0.11.0"
 _HOME: Final = Path(__file__).parents[2]
 
 
@@ -25,7 +25,7 @@ def version() -> str:
 
 
 def describe_version(package_version: str) -> str:
-    """Format a version for people, such as `0.10.0 (build 20270104.22515)`."""
+    """Format a version for people, such as `0.11.0 (build 20270105.22515)`."""
     release, _, build = package_version.partition("+")
     return f"{release} (build {build})" if build else release
 
