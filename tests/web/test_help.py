@@ -74,10 +74,30 @@ def test_browser_shows_the_pictures(visit):
     assert widths and min(widths) > 0
 
 
-def test_switching_the_language_switches_the_guide(browse):
-    page = browse("/ayuda", language="en")
+@pytest.mark.parametrize(
+    ("start", "end"),
+    [
+        ("/ayuda", "/ayuda/use/registrar.es.md"),
+        ("/horario/ayuda", "/horario/ayuda/use/student.es.md"),
+        ("/ayuda/use/terms.md", "/ayuda/use/terms.md"),
+    ],
+)
+def test_switching_the_language_switches_the_guide(browse, start, end):
+    page = browse(start, language="en")
     page.click("Español")
-    assert page.text("h1") == title_of("use/registrar.es.md")
+    assert urlsplit(page.url).path == end
+
+
+@pytest.mark.parametrize("width", [320, 390, 1241, 1280])
+def test_link_stays_in_the_window_when_updates_stop(visit, width):
+    page = visit("/hoy")
+    page.set_viewport_size({"width": width, "height": 800})
+    right_edge = page.locator("#live").evaluate("""state => {
+        state.className = "state silent";
+        state.textContent = "Sin actualizar desde las 09:55:13";
+        return document.querySelector(".help").getBoundingClientRect().right;
+    }""")
+    assert right_edge <= width
 
 
 def test_untranslated_page_names_its_language(browse):
@@ -112,6 +132,10 @@ def test_example_is_shown_as_text(browse):
     response = browse("/ayuda").get("/ayuda/nginx/load-balancer.conf")
     assert response.headers["Content-Type"] == "text/plain; charset=utf-8"
     assert response.content == (DIRECTORY / "nginx/load-balancer.conf").read_bytes()
+
+
+def test_sample_list_is_downloaded(browse):
+    assert browse("/ayuda").get("/ayuda/examples/rooms.csv").filename == "rooms.csv"
 
 
 @pytest.mark.parametrize("name", ["use", "use/none.md", "../pyproject.toml", "%2e%2e/README.md", "/etc/passwd"])

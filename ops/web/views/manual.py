@@ -118,13 +118,16 @@ def _resolve_links(tokens: Sequence[Token], page_name: str, edition: Edition) ->
     """Yield a paragraph's tokens with the addresses of the edition, without the links that it cannot follow."""
     is_link_dropped = False
     for token in tokens:
-        if token.type in ("link_open", "image"):
-            attribute = "src" if token.type == "image" else "href"
-            url = _resolve_url(str(token.attrs[attribute]), page_name, edition)
-            if url is not None:
-                token.attrSet(attribute, url)
+        if token.type == "image":
+            if url := _resolve_url(str(token.attrs["src"]), page_name, edition):
+                token.attrSet("src", url)
+                # The link opens the picture at its full size.
+                yield from (Token("link_open", "a", 1, attrs={"href": url}), token, Token("link_close", "a", -1))
+        elif token.type == "link_open":
+            if url := _resolve_url(str(token.attrs["href"]), page_name, edition):
+                token.attrSet("href", url)
                 yield token
-            elif token.type == "link_open":
+            else:
                 is_link_dropped = True
         elif token.type == "link_close" and is_link_dropped:
             is_link_dropped = False

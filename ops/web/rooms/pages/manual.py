@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from functools import cache
+from pathlib import Path
 from typing import Final
 
 from starlette.concurrency import run_in_threadpool
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
-from starlette.responses import FileResponse, Response
+from starlette.responses import FileResponse, RedirectResponse, Response
 
 from ops.text.translations import LANGUAGES
 from ops.web.routes import Access, PageRoute
@@ -29,10 +30,12 @@ def build_routes() -> Sequence[PageRoute]:
 
     async def serve(request: Request) -> Response:
         edition = _whole_manual()
-        name = _requested_name(request, edition, _LECTURER_GUIDE if is_requester(request) else _REGISTRAR_GUIDE)
+        guide = _LECTURER_GUIDE if is_requester(request) else _REGISTRAR_GUIDE
+        name = _requested_name(request, edition)
+        if not name:
+            return _redirect_to_guide(request, edition, guide)
         if not name.endswith(".md"):
-            media_type = "image/webp" if name.endswith(".webp") else "text/plain"
-            return FileResponse(list_files()[name], media_type=media_type)
+            return _file_response(list_files()[name])
         return render_template(
             request,
             "rooms/manual.html",
@@ -40,6 +43,8 @@ def build_routes() -> Sequence[PageRoute]:
             layout="base.html",
             static_path="/static",
             index_url=None if name == INDEX else edition.url_of(INDEX),
+            # Choosing another language returns to this address.
+            here=PATH if name in _translations_of(guide) else edition.url_of(name),
         )
 
     return [PageRoute(PATH, serve, Access.SIGNED_IN), PageRoute(PATH + "/{name:path}", serve, Access.SIGNED_IN)]
@@ -47,16 +52,19 @@ def build_routes() -> Sequence[PageRoute]:
 
 def render_student_guide(request: Request, audience: Audience) -> Response:
     """Render the students' guide, which is the only page of the manual that visitors may read."""
-    names = frozenset(translated_name(_STUDENT_GUIDE, language) for language in LANGUAGES)
-    edition = Edition(audience.day_path + PATH, names)
+    edition = Edition(audience.day_path + PATH, _translations_of(_STUDENT_GUIDE))
+    name = _requested_name(request, edition)
+    if not name:
+        return _redirect_to_guide(request, edition, _STUDENT_GUIDE)
     return render_template(
         request,
         "rooms/manual.html",
-        page=render_page(_requested_name(request, edition, _STUDENT_GUIDE), edition),
+        page=render_page(name, edition),
         audience=audience,
         layout=audience.layout,
         static_path=audience.static_path,
         index_url=None,
+        here=edition.path,
     )
 
 
@@ -65,9 +73,26 @@ def _whole_manual() -> Edition:
     return Edition(PATH, frozenset(list_files()))
 
 
-def _requested_name(request: Request, edition: Edition, guide: str) -> str:
-    """Return the file that the address names, or else `guide` in the reader's language."""
-    name: str = request.path_params.get("name") or translated_name(guide, preferred_language(request))
-    if name not in edition.names:
+def _translations_of(guide: str) -> frozenset[str]:
+    return frozenset(translated_name(guide, language) for language in LANGUAGES)
+
+
+def _requested_name(request: Request, edition: Edition) -> str:
+    """Return the file that the address names, or "" if it names none. Raises a 404 if the edition lacks it."""
+    name: str = request.path_params.get("name", "")
+    if name and name not in edition.names:
         raise HTTPException(404)
     return name
+
+
+def _redirect_to_guide(request: Request, edition: Edition, guide: str) -> Response:
+    """Redirect, so that the address of a section is the same for every reader."""
+    return RedirectResponse(edition.url_of(translated_name(guide, preferred_language(request))), 303)
+
+
+def _file_response(path: Path) -> Response:
+    if path.suffix == ".webp":
+        return FileResponse(path, media_type="image/webp")
+    if path.suffix == ".csv":
+        return FileResponse(path, media_type="text/csv", filename=path.name)
+    return FileResponse(path, media_type="text/plain")
