@@ -118,7 +118,9 @@ def plan_quality_in_words(preview: ListPreview, translate: Translations) -> Iter
         return  # the servers would refuse planned requests, for example in a closed term, so the figures do not apply
     if plan.unassigned and plan.has_bound:
         yield from _optimality_in_words(preview, plan, translate)
-    if plan.assigned_count > plan.assigned_in_order and not preview.first:
+    # The count for file order omits nearly free rooms, so it cannot be compared with a plan that uses them.
+    is_comparable = not preview.first and not any(preview.rows[index].taken_dates for index in preview.sections)
+    if is_comparable and plan.assigned_count > plan.assigned_in_order:
         yield translate("plan.gain", count=plan.assigned_count - plan.assigned_in_order)
 
 

@@ -65,6 +65,11 @@ def test_only_the_run_that_leaves_a_meeting_without_a_room_fails(office):
     ]
 
 
+def test_plan_claims_no_gain_for_a_nearly_free_room(office):
+    book(office, "Large", OPEN_DAY)
+    assert "row by row" not in run_import(CHEMISTRY, "--dry-run").stdout
+
+
 def test_named_room_is_kept_with_a_substitute_during_its_closure(office):
     close(office, "Medium", [4, 5])
     outcome = run_import(ranged("Art", "Mo 8-10", room="Medium"), "--keep-rooms", "-o", "json")
