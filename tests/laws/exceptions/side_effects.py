@@ -121,6 +121,10 @@ def _(case):
 def _(case):
     if not case.section or case.subject.day > case.story.today:
         return False
+    old_numbers = {each.number for each in case.before if each.rooms}
+    day_numbers = {each.number for each in case.after if each.day == case.subject.day}
+    if case.law == "past" and case.subject.day < case.story.today and day_numbers and day_numbers <= old_numbers:
+        return False  # only a new booking can get past meetings
     is_new_request = case.aspect == TIME or case.lacked_room_that_day
     return case.listed and is_new_request and (any(map(states_weeks, case.class_rows)) or case.keeps_value("Weeks"))
 

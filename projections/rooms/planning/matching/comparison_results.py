@@ -39,7 +39,7 @@ class Conflict(StrEnum):
     ROOM_UNAVAILABLE = "room_unavailable"
     """The row names a new room that is taken or does not suit it."""
     TERM_OVER = "term_over"
-    """The row would change meetings of a term that has ended, or book its ended meetings again."""
+    """The row would change meetings of a term that has ended, or give a section's booking only past meetings."""
     ACCOUNTS_UNKNOWN = "accounts_unknown"
     """The row names another instructor but no account, so the former instructor's account would keep the class."""
     FAILED_CHECK = "failed_check"

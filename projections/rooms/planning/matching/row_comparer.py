@@ -469,16 +469,19 @@ class RowComparer:
         self, row: ListRow, comparison: RowComparison, sections: ReleasedSections
     ) -> RowComparison:
         """Book a section that had a booking before from today on, or not at all if its meetings are over."""
-        if comparison.conflict is not None:
+        if comparison.amendment is not None and comparison.conflict is None:
+            comparison = self._release_if_over(row, comparison, sections)
+        booking, amendment = comparison.booking, comparison.amendment
+        if booking and amendment and self._merger.adds_past_meetings(amendment, booking):
+            # The booking has not met, and its row is over. That may be a mistyped date, so the room is kept.
+            return self.report_conflict(row, Conflict.TERM_OVER, comparison.former, comparison.changes)
+        if comparison.conflict is not None or booking is not None:
             return comparison
-        if comparison.booking is not None:
-            return self._release_if_over(row, comparison, sections) if comparison.amendment else comparison
         calendar = self._term.calendar
         today = parse_date(self._options.since)
         assert calendar is not None
         if comparison.former:  # a replacement, which `RowPreparer` limits to the remaining meetings
-            has_met = any(has_past_meeting(booking.outcome.hours, calendar, today) for booking in comparison.former)
-            if has_met and self._options.changes_bookings and is_over(comparison.request.requirements, calendar, today):
+            if self._options.changes_bookings and is_over(comparison.request.requirements, calendar, today):
                 return self.report_conflict(row, Conflict.TERM_OVER, comparison.former, comparison.changes)
             return comparison
         if not (bookings := sections.bookings_of(row)):

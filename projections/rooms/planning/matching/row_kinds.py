@@ -148,6 +148,8 @@ class RowKinds:
             return self._list.kind == Kind.CLASSES or not row.is_short
         if not (is_exam(booking) and may_be_tests(booking.origin.times)):
             return True  # it is a short course, which may have been imported on its own
+        if self._meetings.coming(booking) and not self._meetings.coming(row):
+            return False  # a class that is over must not cost its coming exam the room
         # A class's make-up date is not its exam, unless the list has exams too, or is the faculty's only one.
         return self._follows_exam or not self._list.running_classes
 

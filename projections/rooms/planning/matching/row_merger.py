@@ -10,9 +10,9 @@ from projections.rooms.commands import Amendment
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.meeting_times import Hours, is_weekly
 from projections.rooms.domain.origin import KEPT_LATER, Origin, stated_times
-from projections.rooms.domain.requested_dates import resolve_dates, week_numbering_calendar
+from projections.rooms.domain.requested_dates import has_past_meeting, resolve_dates, week_numbering_calendar
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.domain.term_calendar import InvalidDates, parse_date
+from projections.rooms.domain.term_calendar import InvalidDates, parse_date, requested_times
 from projections.rooms.planning.matching.list_row import ListRow
 from projections.rooms.planning.matching.meeting_edits import (
     MeetingEdits,
@@ -152,7 +152,7 @@ class RowMerger(RowDifferences):
         if HOURS not in fields and DATES not in fields:
             return amendment
         times = self.merged_times(row, self._regular_times(booking), fields, booking)
-        amendment = self._with_times(amendment, times, booking, fields)
+        amendment = self._without_added_past(self._with_times(amendment, times, booking, fields), times, booking)
         edits = self.meeting_edits(booking, row)
         if edits is None and is_booked_by_date(current):  # the row overrides the edits
             edits = MeetingEdits.between(times, current, self._term.calendar, self._effective_from)
@@ -181,6 +181,35 @@ class RowMerger(RowDifferences):
             times = limit_row_from_today(times, self._term.calendar, self._effective_from)
         amendment = with_new_times(amendment, times, current, self._term.calendar, self._effective_from)
         return amendment._replace(hours=None) if is_series and HOURS not in fields else amendment
+
+    def adds_past_meetings(self, amendment: Amendment, booking: TermBooking) -> bool:
+        """Return whether an amendment would give a booking a meeting on a day that is over."""
+        calendar = self._term.calendar
+        scope = date_scope(calendar, self._effective_from)
+        if not scope.is_default:
+            return False
+        current = booking.outcome.fit
+        amended_times = times_after(amendment, current, calendar, self._effective_from)
+        added = requested_times(calendar, amended_times) - requested_times(calendar, current.times)
+        return bool(added - scope.times)
+
+    def _without_added_past(self, amendment: Amendment, times: Requirements, booking: TermBooking) -> Amendment:
+        """Limit an amendment to the meetings that `times` has from today on.
+
+        The servers book stated weeks and dates even if they are over, and change all of a booking that has not met.
+        """
+        if not self.adds_past_meetings(amendment, booking):
+            return amendment
+        calendar = self._term.calendar
+        since = self._effective_from
+        assert calendar is not None
+        if not self.meetings(times, booking):
+            # A booking cannot lose all its meetings, so `RowComparer` reports one that has not met.
+            has_met = has_past_meeting(booking.outcome.fit.times, calendar, parse_date(since))
+            return amend_to_meetings(amendment, frozenset()) if has_met else amendment
+        if amendment.dates:
+            return amendment._replace(dates=tuple(meeting for meeting in amendment.dates if meeting[0] >= since))
+        return amendment._replace(first=since)
 
     def merged_requirements(self, row: ListRow, booking: TermBooking, fields: Sequence[str]) -> Requirements:
         """Return the requirements of a row's new request: its changed fields, and otherwise those of its booking."""
