@@ -284,7 +284,8 @@ def pages_work(change):
             yield Violation(f"{meeting} is not under Today", meeting.section)
     for booking_id in sorted(listed.keys() - by_id.keys()):
         yield Violation(f"Today lists {listed[booking_id]}, which lacks no room")
-    details = {row["transaction"]: row["detail"] for row in outcome.rows}
+    # A booking that lacks seats can also have a line for its list's open question.
+    details = {row["transaction"]: row["detail"] for row in outcome.rows if row["kind"] != "row_not_applied"}
     for each, booking in bookings.items():
         if booking.headcount and each.rooms and each.section.endswith("exam") and len(booking.requirements.dates) == 1:
             shown = re.match(rf"(\d+) of {each.size} people", details.get(booking.transaction_id, ""))
