@@ -52,6 +52,15 @@ def test_user_can_sign_in_with_a_link_in_an_open_page_or_by_typing_the_code(site
     page.wait_for_url("**/hoy")
 
 
+def test_link_to_a_section_is_no_code_and_survives_the_sign_in(site: Site, visit: Visitor) -> None:
+    section = "/ayuda/use/registrar.md#8-correct-a-booking"
+    page = visit(section, signed_in=False)
+    expect(page.locator("#sign-in [name=to]")).to_have_value(section)
+    page.get_by_label("Código").fill(site.new_link().partition("#")[2])
+    page.keyboard.press("Enter")
+    page.wait_for_url(f"**{section}")
+
+
 @pytest.mark.parametrize("path", ["/", "/aulas", "/registro?evento=1", "/nada"])
 def test_signed_out_pages_explain_how_to_get_a_link(browse, path):
     page = browse(path, signed_in=False)
