@@ -79,6 +79,7 @@ def test_browser_shows_the_pictures(visit):
     [
         ("/ayuda", "/ayuda/use/registrar.es.md"),
         ("/horario/ayuda", "/horario/ayuda/use/student.es.md"),
+        ("/ayuda/use/lecturer.md", "/ayuda/use/lecturer.es.md"),
         ("/ayuda/use/terms.md", "/ayuda/use/terms.md"),
     ],
 )

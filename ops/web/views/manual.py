@@ -19,6 +19,7 @@ import ops
 DIRECTORY: Final = Path(ops.__file__).resolve().parents[1] / "docs"
 INDEX: Final = "README.md"
 _MANUAL_LANGUAGE: Final = "en"
+_PAGE_SUFFIX: Final = re.compile(r"(?:\.(?P<language>\w\w))?\.md$")
 
 
 class Edition(NamedTuple):
@@ -52,10 +53,15 @@ def list_files() -> Mapping[str, Path]:
     return {path.relative_to(DIRECTORY).as_posix(): path for path in paths}
 
 
-def translated_name(name: str, language: str) -> str:
-    """Return the name of a page's translation, or `name` if it has none in that language."""
-    translation = f"{name.removesuffix('.md')}.{language}.md"
-    return translation if translation in list_files() else name
+def topic_of(name: str) -> str:
+    """Return what a page's name shares with its translations, such as `use/student`."""
+    return _PAGE_SUFFIX.sub("", name)
+
+
+def page_name_for(topic: str, language: str) -> str:
+    """Return the name of a topic's page in `language`, or else in the manual's own."""
+    translation = f"{topic}.{language}.md"
+    return translation if translation in list_files() else f"{topic}.md"
 
 
 @cache
@@ -73,10 +79,11 @@ def render_page(name: str, edition: Edition) -> ManualPage:
             token.attrSet("tabindex", "0")  # lets the keyboard scroll long lines
     # Drawing a diagram would take a large script.
     body_tokens = [token for token in tokens[3:] if token.info != "mermaid"]  # the first three are the title
-    translation = re.search(r"\.(\w\w)\.md$", name)
+    suffix = _PAGE_SUFFIX.search(name)
+    assert suffix is not None
     return ManualPage(
         title=headings[0][1],
-        language=translation[1] if translation else _MANUAL_LANGUAGE,
+        language=suffix["language"] or _MANUAL_LANGUAGE,
         sections=[heading for tag, heading in headings if tag == "h2"],
         body=Markup(markdown.renderer.render(body_tokens, markdown.options, {})),
     )

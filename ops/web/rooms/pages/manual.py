@@ -16,13 +16,13 @@ from ops.text.translations import LANGUAGES
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template
 from ops.web.sessions import is_requester, preferred_language
-from ops.web.views.manual import INDEX, Edition, list_files, render_page, translated_name
+from ops.web.views.manual import INDEX, Edition, list_files, page_name_for, render_page, topic_of
 from ops.web.views.schedule_blocks import Audience
 
 PATH: Final = "/ayuda"
-_REGISTRAR_GUIDE: Final = "use/registrar.md"
-_LECTURER_GUIDE: Final = "use/lecturer.md"
-_STUDENT_GUIDE: Final = "use/student.md"
+_REGISTRAR_GUIDE: Final = "use/registrar"
+_LECTURER_GUIDE: Final = "use/lecturer"
+_STUDENT_GUIDE: Final = "use/student"
 
 
 def build_routes() -> Sequence[PageRoute]:
@@ -31,9 +31,9 @@ def build_routes() -> Sequence[PageRoute]:
     async def serve(request: Request) -> Response:
         edition = _whole_manual()
         guide = _LECTURER_GUIDE if is_requester(request) else _REGISTRAR_GUIDE
-        name = _requested_name(request, edition)
-        if not name:
-            return _redirect_to_guide(request, edition, guide)
+        name = request.path_params.get("name") or guide
+        if name not in edition.names:
+            return _redirect_to_page(request, edition, topic=name)
         if not name.endswith(".md"):
             return _file_response(list_files()[name])
         return render_template(
@@ -44,7 +44,7 @@ def build_routes() -> Sequence[PageRoute]:
             static_path="/static",
             index_url=None if name == INDEX else edition.url_of(INDEX),
             # Choosing another language returns to this address.
-            here=PATH if name in _translations_of(guide) else edition.url_of(name),
+            here=edition.url_of(topic_of(name)),
         )
 
     return [PageRoute(PATH, serve, Access.SIGNED_IN), PageRoute(PATH + "/{name:path}", serve, Access.SIGNED_IN)]
@@ -52,10 +52,11 @@ def build_routes() -> Sequence[PageRoute]:
 
 def render_student_guide(request: Request, audience: Audience) -> Response:
     """Render the students' guide, which is the only page of the manual that visitors may read."""
-    edition = Edition(audience.day_path + PATH, _translations_of(_STUDENT_GUIDE))
-    name = _requested_name(request, edition)
-    if not name:
-        return _redirect_to_guide(request, edition, _STUDENT_GUIDE)
+    names = frozenset(page_name_for(_STUDENT_GUIDE, language) for language in LANGUAGES)
+    edition = Edition(audience.day_path + PATH, names)
+    name = request.path_params.get("name") or _STUDENT_GUIDE
+    if name not in edition.names:
+        return _redirect_to_page(request, edition, topic=name)
     return render_template(
         request,
         "rooms/manual.html",
@@ -73,21 +74,12 @@ def _whole_manual() -> Edition:
     return Edition(PATH, frozenset(list_files()))
 
 
-def _translations_of(guide: str) -> frozenset[str]:
-    return frozenset(translated_name(guide, language) for language in LANGUAGES)
-
-
-def _requested_name(request: Request, edition: Edition) -> str:
-    """Return the file that the address names, or "" if it names none. Raises a 404 if the edition lacks it."""
-    name: str = request.path_params.get("name", "")
-    if name and name not in edition.names:
+def _redirect_to_page(request: Request, edition: Edition, topic: str) -> Response:
+    """Redirect to a topic's page in the reader's language. The addresses of its sections are then the same for all."""
+    name = page_name_for(topic, preferred_language(request))
+    if name not in edition.names:
         raise HTTPException(404)
-    return name
-
-
-def _redirect_to_guide(request: Request, edition: Edition, guide: str) -> Response:
-    """Redirect, so that the address of a section is the same for every reader."""
-    return RedirectResponse(edition.url_of(translated_name(guide, preferred_language(request))), 303)
+    return RedirectResponse(edition.url_of(name), 303)
 
 
 def _file_response(path: Path) -> Response:
