@@ -2,7 +2,7 @@
 site_name: Aulario
 docs_dir: .
 site_dir: build/site
-use_directory_urls: false  # so that it also works from a folder, without a web server
+use_directory_urls: false  # so that the pages, unlike the search, also work without a web server
 
 # List what is published. A checkout may also contain cluster directories, with their secret keys.
 exclude_docs: |

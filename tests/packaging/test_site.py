@@ -7,6 +7,7 @@ from pathlib import Path
 from urllib.parse import unquote, urlsplit
 
 import pytest
+from markdown_it import MarkdownIt
 from selectolax.lexbor import LexborHTMLParser
 
 from tests.packaging.environments import REPOSITORY
@@ -42,3 +43,14 @@ def test_every_linked_file_is_published(site):
                 targets.add((page.parent / unquote(url.path)).resolve())
     assert site / "docs/nginx/load-balancer.conf" in targets
     assert [target for target in targets if not target.is_file()] == []
+
+
+def test_lists_and_code_blocks_are_nested_as_in_commonmark(site):
+    """Zensical needs four spaces of indentation, and does not warn."""
+    markdown = MarkdownIt("commonmark").enable("table")
+    for source in (*REPOSITORY.glob("docs/**/*.md"), *REPOSITORY.glob("*.md")):
+        name = source.relative_to(REPOSITORY).as_posix().replace("README", "index")
+        built = LexborHTMLParser((site / name).with_suffix(".html").read_text(encoding="utf-8")).css_first("article")
+        expected = LexborHTMLParser(markdown.render(source.read_text(encoding="utf-8")))
+        for selector in ("ol", "li", "li li", "li pre", "td"):
+            assert len(built.css(selector)) == len(expected.css(selector)), f"{selector} in {name}"
