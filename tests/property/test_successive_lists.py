@@ -76,6 +76,7 @@ class Story:
         self.random, self.registrar = Random(seed), Registrar(has_dates=True, is_activated=self.is_activated)
         self.today = FIRST_DAY - timedelta(days=self.random.choice((30, 3)))
         self.rows, self.hand_ids, self.corrected, self.sent, self.denials = {}, set(), {}, {}, {}
+        self.released_by_crn = {}
 
     def value(self, field, name):
         is_exam = name.startswith("Bio")
@@ -213,6 +214,10 @@ class Story:
             self.check_row(name, row, result, before, after, is_unchanged=self.sent.get(name) == sent)
             self.check_exceptions(result, previewed, before, after)
             self.sent[name] = sent if result.status == ACCEPTED else None
+        for missing in report.missing_bookings:
+            if missing.transaction_id in before.keys() - after.keys():
+                crn = Origin.from_stored(before[missing.transaction_id].fit.origin).row_id
+                self.released_by_crn[crn] = missing.transaction_id
         reported = {result.transaction_id for result in (*report.rows, *report.missing_bookings)}
         reported |= {booking.transaction_id for row in preview.rows if row.conflict for booking in row.former}
         reported |= {booking.transaction_id for booking in preview.unlisted}
@@ -288,6 +293,8 @@ class Story:
         section, corrected = after[transaction_id], self.corrected.setdefault(transaction_id, set())
         if result.former_rooms and transaction_id not in before:  # a new request inherits the corrections
             corrected.update(*(self.corrected.get(old_id, ()) for old_id in before.keys() - after.keys()))
+        elif transaction_id not in before:  # so does a row that returns after it was released as missing
+            corrected.update(self.corrected.get(self.released_by_crn.get(crn_of(name)), ()))
         assert section.fit.seats == row.seats or "seats" in corrected
         assert section.fit.title == row.title or "title" in corrected or transaction_id in self.hand_ids
         assert (section.name, section.faculty_id) == (row.name(name), row.faculty_id)
