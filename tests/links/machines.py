@@ -186,7 +186,8 @@ class Machines:
     def _copy(self, machine: str, source: str, destination: str) -> None:
         address, name = destination.split(":")
         [receiver] = [other for other in ADDRESSES if ADDRESSES[other] == address]
-        paths = list(self.home(machine).glob(source))
+        home = self.home(machine)
+        paths = list(home.glob(os.path.relpath(home / source, home)))  # a command may print an absolute path
         assert paths, f"{source} does not exist on {machine}"
         for path in paths:
             copy = shutil.copytree if path.is_dir() else shutil.copy
