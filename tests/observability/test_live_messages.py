@@ -28,7 +28,7 @@ from tests.observability.queries import (
     unexplained_label_values,
 )
 from tests.process.running_chat import RunningChat, party, running_chat, until
-from tests.process.running_cluster import wait_for
+from tests.process.running_cluster import metrics, wait_for
 
 pytestmark = pytest.mark.skipif(shutil.which("prometheus") is None, reason="not installed: apt-get install prometheus")
 
@@ -73,11 +73,21 @@ def test_messages_are_counted_by_stores_publisher_and_lock_service(chat: Running
     wait_for(lambda: the_value(url, "sum(chat_publish_seconds_count)") == MESSAGES, "all of it sent to screens")
     wait_for(lambda: the_value(url, 'chat_locks_total{code="OK"}') == MESSAGES, "a lock for each")
 
-    def true_alerts() -> list[str]:
-        return [name for name, expr in alert_expressions() if name not in IGNORED_ALERTS and ask(url, expr)]
+    def false_alarms() -> set[tuple[str, str | None]]:
+        alerts = ((name, expr) for name, expr in alert_expressions() if name not in IGNORED_ALERTS)
+        raised = {(name, labels.get("instance")) for name, expr in alerts for labels, _ in ask(url, expr)}
+        return raised - {("alert FsyncSlow", instance) for instance in servers_with_slow_write(chat)}
 
     # Without its `for` clause, an alert is true after one late scrape, or if the rules ran before the first scrapes.
-    wait_for(lambda: not true_alerts(), f"no alert condition, but found {true_alerts()}")
+    wait_for(lambda: not false_alarms(), f"no false alarm, but found {false_alarms()}")
+
+
+def servers_with_slow_write(chat: RunningChat) -> Iterator[str]:
+    """Yield the servers whose own histogram has a write over 100 ms. With so few writes, one raises the alert."""
+    for server in chat.ready["servers"]:
+        samples = metrics(server["http"])
+        if samples['rsm_fsync_seconds_bucket{le="0.1"}'] < samples["rsm_fsync_seconds_count"]:
+            yield f"server-{server['name']}"
 
 
 def test_dashboards_show_latency_backups_and_message_count_of_a_chat_cluster(chat: RunningChat) -> None:
