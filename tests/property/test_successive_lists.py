@@ -27,7 +27,7 @@ SERIES_WEEKS = ((1, 16), (1, 7), (5, 12), (9, 16))
 BESIDE_CLASSES = ("beside_classes", "yes")
 OPERATIONS = {
     "rename", "shorten", "add feature", "change room", "replace", "carry exception", "cancel", "reschedule",
-    "change faculty", "place by hand", "undo",
+    "change faculty", "place by hand", "undo", "return",
 }  # fmt: skip
 
 
@@ -76,7 +76,7 @@ class Story:
         self.random, self.registrar = Random(seed), Registrar(has_dates=True, is_activated=self.is_activated)
         self.today = FIRST_DAY - timedelta(days=self.random.choice((30, 3)))
         self.rows, self.hand_ids, self.corrected, self.sent, self.denials = {}, set(), {}, {}, {}
-        self.released_by_crn = {}
+        self.released_by_crn, self.last_rows = {}, {}
 
     def value(self, field, name):
         is_exam = name.startswith("Bio")
@@ -213,11 +213,11 @@ class Story:
             sent = row, result.transaction_id, options["keeps_rooms"]
             self.check_row(name, row, result, before, after, is_unchanged=self.sent.get(name) == sent)
             self.check_exceptions(result, previewed, before, after)
-            self.sent[name] = sent if result.status == ACCEPTED else None
+            self.sent[name], self.last_rows[name] = sent if result.status == ACCEPTED else None, row
         for missing in report.missing_bookings:
             if missing.transaction_id in before.keys() - after.keys():
-                crn = Origin.from_stored(before[missing.transaction_id].fit.origin).row_id
-                self.released_by_crn[crn] = missing.transaction_id
+                released = before[missing.transaction_id]
+                self.released_by_crn[Origin.from_stored(released.fit.origin).row_id] = released
         reported = {result.transaction_id for result in (*report.rows, *report.missing_bookings)}
         reported |= {booking.transaction_id for row in preview.rows if row.conflict for booking in row.former}
         reported |= {booking.transaction_id for booking in preview.unlisted}
@@ -293,8 +293,13 @@ class Story:
         section, corrected = after[transaction_id], self.corrected.setdefault(transaction_id, set())
         if result.former_rooms and transaction_id not in before:  # a new request inherits the corrections
             corrected.update(*(self.corrected.get(old_id, ()) for old_id in before.keys() - after.keys()))
-        elif transaction_id not in before:  # so does a row that returns after it was released as missing
-            corrected.update(self.corrected.get(self.released_by_crn.get(crn_of(name)), ()))
+        elif transaction_id not in before and (released := self.released_by_crn.pop(crn_of(name), None)):
+            last_row = self.last_rows[name]
+            # So does a row that returns, unless a new name in another faculty makes it another class.
+            if row.suffix == last_row.suffix or row.faculty_id == last_row.faculty_id:
+                corrected.update(self.corrected.get(released.transaction_id, ()))
+                if result.kind == "new":  # otherwise it was denied on its return, and has changed again
+                    self.check_returning_row(row, last_row, released, section)
         assert section.fit.seats == row.seats or "seats" in corrected
         assert section.fit.title == row.title or "title" in corrected or transaction_id in self.hand_ids
         assert (section.name, section.faculty_id) == (row.name(name), row.faculty_id)
@@ -305,6 +310,14 @@ class Story:
         assert {
             room for room, when in section.placements if self.meetings(section._replace(placements=[(room, when)]))
         } <= set(result.rooms)
+
+    def check_returning_row(self, row, last_row, released, section):
+        """Assert that a row that was released as missing gets back its booking's values, unless it has changed them."""
+        assert section.fit.seats == released.fit.seats or section.fit.seats == row.seats != last_row.seats
+        assert section.fit.title == released.fit.title or section.fit.title == row.title != last_row.title
+        if (row.slot, row.weeks) == (last_row.slot, last_row.weeks):
+            assert self.meetings(section) == self.meetings(released)
+        self.done["return"] += bool(self.corrected.get(released.transaction_id))
 
     def run(self):
         for _ in range(6):
