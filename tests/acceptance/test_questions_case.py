@@ -64,6 +64,12 @@ def test_review_shows_the_rooms_and_asks_before_accepting(running: RunningCluste
     assert aulario(*arguments, "--review").returncode == 2, "no terminal to confirm in"
 
 
+def test_review_of_weekly_hours_does_not_blame_an_older_server(running: RunningCluster, term: str) -> None:
+    arguments = "request", "Geodesia", 1, 0, "--faculty", 2, "--dir", running.directory, "--term", term
+    accepted = at_terminal("y\n", *arguments, "--when", "Mo 9-11", "--review", "--new")
+    assert (accepted.returncode, "older" in accepted.stderr) == (0, False), accepted.stderr
+
+
 def test_import_asks_again_when_a_row_gets_another_room_than_previewed(
     running: RunningCluster, term: str, tmp_path: Path
 ) -> None:

@@ -20,7 +20,7 @@ from ops.services.bookings.book import NewBooking
 from ops.services.bookings.hold import plan_hold, plan_hold_answer
 from ops.services.bookings.submit import FOR_WHOLE_WEEK, were_hours_ignored
 from ops.services.plans import Actor
-from projections.rooms.commands import Proposal
+from projections.rooms.commands import ACCEPTED, Proposal
 from projections.rooms.domain.limits import HOLD_MS_MAX
 
 
@@ -53,4 +53,6 @@ def review_proposal(cluster: ClusterOptions, sender: Sender, booking: NewBooking
             f"\nNothing was booked. The proposal expires within {minutes} minutes, which frees its rooms.", err=True
         )
         raise
-    return sender.send(plan_hold_answer(actor, faculty_id, booking.id, accept=accept).command, role)
+    result = sender.send(plan_hold_answer(actor, faculty_id, booking.id, accept=accept).command, role)
+    # Only the proposal repeats the request's days. A result without them seems to come from an older server.
+    return result._replace(days=proposal.days) if result.status == ACCEPTED else result
