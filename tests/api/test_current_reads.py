@@ -75,6 +75,7 @@ def test_interface_on_one_machine_says_that_it_is_behind_and_plans_no_change(api
 
             assert other.call("GET", f"/events?after={last_seq}").status == 503, "409 would mean a restored cluster"
             assert "This page may be outdated" in console.page("/solicitudes")
+            assert "note warning" not in console.page("/ayuda/use/registrar.md"), "the manual shows no bookings"
             assert other.call("DELETE", writer.path("art"), token=writer.token).status == 503
             assert console.post("/periodos/cerrar", periodo=writer.term).status == 503
             assert console.post("/mensajes").status == 404, "not refused: the chat, absent here, has its own log"

@@ -134,3 +134,5 @@ def test_unconfirmed_timetable_has_the_note_even_if_it_was_cached(other, monkeyp
     monkeypatch.setattr(DirectClient, "first_position_after", lambda *_: None)
     monkeypatch.setattr(position_tracker, "position_in", lambda _: position_in(None))
     wait_for(has_note, "the note")
+    guide = other.send("GET", "/horario/ayuda/use/student.md", headers={"Accept-Language": "en"})
+    assert (guide.status, b"note warning" in guide.content) == (200, False), "the guide shows no bookings"
