@@ -6,7 +6,7 @@ import pytest
 
 from projections.rooms.commands import Amendment, Release
 from tests.unit.rooms.spring_campus import FROM_TODAY, OPERATOR, TODAY, on
-from tests.web.student_campus import StudentCampus
+from tests.web.student_campus import StudentCampus, parse
 
 
 @pytest.fixture
@@ -167,6 +167,12 @@ def test_dismissed_draft_and_unconfirmed_requests_stay_hidden(campus):
     assert (week.texts(".entry b"), week.count("#missing p")) == (["Latin B"], 4)
     assert campus.events(*names, "Latin B") == campus.events("Latin B")
     assert not any(campus.search(name).count("#classes") for name in names)
+
+
+def test_refusal_does_not_link_to_itself_while_the_only_term_is_a_draft(campus):
+    campus.publish(False)
+    refusal = campus.get("")
+    assert (refusal.status, parse(refusal).find_all("main a")) == (404, [])
 
 
 def test_university_is_named_on_pages_and_in_calendars(campus, tmp_path):
