@@ -6,9 +6,11 @@ import mmap
 import os
 import shutil
 import signal
+import subprocess
 import sys
 from contextlib import closing, nullcontext
 from itertools import count
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -36,6 +38,7 @@ from ops.web.mail.retry_queue import OutgoingMessage, RetryQueue
 from projections.rooms.directory.erasure import pseudonym_of
 from projections.rooms.directory.events import RolesAssigned
 from projections.rooms.domain.attribution import OIDC, Attribution
+from tests.process.running_cluster import REPOSITORY
 from tests.unit.ops.command import aulario
 from tests.unit.ops.services.erasure.campus import ANA, JUANA, NOTE, campus_with_ana, files_with_traces
 from tests.unit.ops.small_disk import disk as disk
@@ -369,22 +372,31 @@ def wait_for_lock(data):
         fcntl.flock(file, fcntl.LOCK_EX)
 
 
-@pytest.mark.timeout(600)
-@pytest.mark.parametrize("step", [11, pytest.param(1, marks=pytest.mark.prove)])
-def test_killing_the_command_at_each_file_operation_loses_nothing(machine, tmp_path, step):
-    [machine.order_seq] = order_more(machine, "bea@example.edu")
-    servers, reference = ("server-a", "server-b"), shutil.copytree(machine.directory, tmp_path / "reference")
-    erase_in_this_process(reference, machine.order_seq)
+def kill_at_each_operation(original, order_seq, scratch, step):
+    original, scratch = Path(original), Path(scratch)
+    servers, reference = ("server-a", "server-b"), shutil.copytree(original, scratch / "reference")
+    erase_in_this_process(reference, order_seq)
     states = set()
     for number in count(1, step):
-        directory = shutil.copytree(machine.directory, tmp_path / "killed")
-        if not erase_until_killed(directory, machine.order_seq, number):
+        directory = shutil.copytree(original, scratch / "killed")
+        if not erase_until_killed(directory, order_seq, number):
             break
-        logs = [[read_log(each / name) for each in (machine.directory, reference, directory)] for name in servers]
+        logs = [[read_log(each / name) for each in (original, reference, directory)] for name in servers]
         states.add(tuple(versions[:2].index(versions[2]) for versions in logs))
-        erase_in_this_process(directory, machine.order_seq)
+        erase_in_this_process(directory, order_seq)
         assert contents(directory) == contents(reference), number
         shutil.rmtree(directory)
     assert number > 100
     if step == 1:
         assert states == {(0, 0), (1, 0), (1, 1)}
+
+
+@pytest.mark.timeout(600)
+@pytest.mark.parametrize("step", [11, pytest.param(1, marks=pytest.mark.prove)])
+def test_killing_the_command_at_each_file_operation_loses_nothing(machine, tmp_path, step):
+    [order_seq] = order_more(machine, "bea@example.edu")
+    arguments = str(machine.directory), order_seq, str(tmp_path), step
+    # This forks hundreds of times, which is slow in a process that earlier tests have made large.
+    script = f"from tests.unit.ops.services.erasure import test_machine; test_machine.kill_at_each_operation{arguments}"
+    result = subprocess.run([sys.executable, "-c", script], cwd=REPOSITORY, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stderr
