@@ -213,7 +213,8 @@ class Story:
             sent = row, result.transaction_id, options["keeps_rooms"]
             self.check_row(name, row, result, before, after, is_unchanged=self.sent.get(name) == sent)
             self.check_exceptions(result, previewed, before, after)
-            self.sent[name], self.last_rows[name] = sent if result.status == ACCEPTED else None, row
+            self.sent[name] = sent if result.status == ACCEPTED else None
+            self.last_rows[name] = row
         for missing in report.missing_bookings:
             if missing.transaction_id in before.keys() - after.keys():
                 released = before[missing.transaction_id]
