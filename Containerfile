@@ -1,6 +1,6 @@
 # A whole cluster and its web interface in one container; see docs/operate/install.md.
-# BASE can be any image based on Debian with Python 3.11 or newer and its venv module.
-ARG BASE=python:3.12-slim
+# BASE can be any image based on Debian with Python 3.15 or newer and its venv module.
+ARG BASE=python:3.15-slim
 
 FROM ${BASE} AS build
 ENV PIP_NO_CACHE_DIR=1 PIP_DISABLE_PIP_VERSION_CHECK=1

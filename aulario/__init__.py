@@ -4,7 +4,9 @@ This package also provides the `aulario` command. In a wheel it contains `es`, `
 `grafana` and `docs`. `aulario.pth` makes them importable under those names unless another installed package has one.
 """
 
-from typing import TYPE_CHECKING
+from aulario.platform_check import require_python
+
+require_python()
 
 __all__ = [
     "Booking", "ChangedValue", "Client", "Error", "Event", "ImportResult", "InvalidArgument", "Log", "LogUnavailable",
@@ -12,42 +14,32 @@ __all__ = [
     "Result", "SectionResult", "Settlement", "Status", "Unavailable", "UnknownOutcome", "connect", "open_log",
 ]  # fmt: skip
 
-if TYPE_CHECKING:
-    from aulario._library.client import Client, Log, connect, open_log
-    from aulario._library.errors import (
-        Error,
-        InvalidArgument,
-        LogUnavailable,
-        PositionNotInLog,
-        Refused,
-        Unavailable,
-        UnknownOutcome,
-    )
-    from aulario._library.results import (
-        Booking,
-        ChangedValue,
-        Event,
-        ImportResult,
-        Meeting,
-        MissingMember,
-        MissingSection,
-        Question,
-        QuestionValue,
-        Receipt,
-        Result,
-        SectionResult,
-        Settlement,
-        Status,
-    )
-else:
+# Commands do not pay for the interface. The keyword `lazy` would give an older Python a SyntaxError instead of advice.
+__lazy_modules__ = ["aulario._library.client", "aulario._library.errors", "aulario._library.results"]
 
-    def __getattr__(name: str) -> object:
-        """Load the interface on first use, so that commands do not pay for it."""
-        if name not in __all__:
-            raise AttributeError(f"module 'aulario' has no attribute {name!r}")
-        from aulario._library import client, errors, results
-
-        return next(getattr(module, name) for module in (client, errors, results) if hasattr(module, name))
-
-    def __dir__() -> list[str]:
-        return __all__
+from aulario._library.client import Client, Log, connect, open_log
+from aulario._library.errors import (
+    Error,
+    InvalidArgument,
+    LogUnavailable,
+    PositionNotInLog,
+    Refused,
+    Unavailable,
+    UnknownOutcome,
+)
+from aulario._library.results import (
+    Booking,
+    ChangedValue,
+    Event,
+    ImportResult,
+    Meeting,
+    MissingMember,
+    MissingSection,
+    Question,
+    QuestionValue,
+    Receipt,
+    Result,
+    SectionResult,
+    Settlement,
+    Status,
+)

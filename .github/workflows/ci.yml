@@ -19,13 +19,10 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        include:
-          - { python: "3.11", command: .ci/run lint test-modules }
-          - { python: "3.11", command: .ci/run test-system }
-          - { python: "3.15", command: make test }
+        targets: [lint test-modules, test-system]
     # .ci/run installs Debian packages as root. The privileges are for the tests of disks and network links.
     container:
-      image: python:${{ matrix.python }}-bookworm
+      image: python:3.15-bookworm
       options: --init --privileged --shm-size 2g
     steps:
       - uses: actions/checkout@v7
@@ -34,4 +31,7 @@ jobs:
           persist-credentials: false
       - name: Let git read the checkout, which belongs to another user
         run: git config --system --add safe.directory '*'
-      - run: ${{ matrix.command }}
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 26
+      - run: .ci/run ${{ matrix.targets }}

@@ -64,7 +64,7 @@ def _parse_checkpoint_line(path: Path, number: int, line: str) -> SavedCheckpoin
         json_object = json.loads(line)
         *fields, signature = (json_object[name] for name in _FIELDS)
         checkpoint = Checkpoint(*fields)
-        checkpoint = checkpoint._replace(hash=bytes.fromhex(checkpoint.hash))  # type: ignore[arg-type]
+        checkpoint = checkpoint._replace(hash=bytes.fromhex(checkpoint.hash))
         signed_checkpoint = decode(encode(SignedCheckpoint(checkpoint, bytes.fromhex(signature))))
         key = json_object.get("key")
         return SavedCheckpoint(signed_checkpoint, None if key is None else bytes.fromhex(key))

@@ -8,6 +8,7 @@ from __future__ import annotations
 import resource
 import subprocess
 import sys
+from dataclasses import replace
 from datetime import date, time, timedelta
 from io import BytesIO
 from itertools import islice
@@ -92,12 +93,22 @@ def _load_sheets(data: bytes) -> list[Sheet]:
     workbook = CalamineWorkbook.from_filelike(file)
     details = read_sheet_details(ZipFile(file)) if is_zipfile(file) else {}
     return [
-        Sheet(
-            sheet.name, _nonempty_rows(workbook.get_sheet_by_name(sheet.name), details.get(sheet.name, SheetDetails()))
-        )
+        _load_sheet(workbook, sheet.name, details.get(sheet.name, SheetDetails()))
         for sheet in workbook.sheets_metadata
         if sheet.visible == SheetVisibleEnum.Visible and sheet.typ == SheetTypeEnum.WorkSheet
     ]
+
+
+def _load_sheet(workbook: Any, name: str, details: SheetDetails) -> Sheet:
+    from python_calamine import MergedCellsNotSupported
+
+    try:
+        sheet = workbook.get_sheet_by_name(name, load_merged_cells=True)
+    except MergedCellsNotSupported:  # an ODS file, whose merged cells `details` already has
+        sheet = workbook.get_sheet_by_name(name, load_merged_cells=False)
+    else:
+        details = replace(details, merged_ranges=sheet.merged_cell_ranges)
+    return Sheet(name, _nonempty_rows(sheet, details))
 
 
 def _nonempty_rows(sheet: Any, details: SheetDetails) -> list[SheetRow]:
@@ -120,7 +131,7 @@ def _nonempty_rows(sheet: Any, details: SheetDetails) -> list[SheetRow]:
         rows[row][column] = cell
     filled_rows = [row for row, cells in enumerate(rows) if any(cells)]
     merged_columns: dict[int, list[int]] = {}
-    for (top, left), (bottom, _) in sheet.merged_cell_ranges or details.merged_ranges:
+    for (top, left), (bottom, _) in details.merged_ranges:
         for row in range(top + 1, min(bottom + 1, len(rows))):
             if left < min(len(rows[row]), len(rows[top])):  # empty cells can be merged too
                 rows[row][left] = rows[top][left]

@@ -1,13 +1,13 @@
-"""npm's certified `oidc-provider`, run with the Node that Playwright ships."""
+"""npm's certified `oidc-provider`, run with Node.js."""
 
 import json
 import os
+import shutil
 import subprocess
 from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 
-import playwright
 import pytest
 
 from nodes.process.parent_death import die_with_parent
@@ -28,10 +28,10 @@ def certified_provider(directory, issuer, *site_urls):
         "client": {"client_id": "aulario", "client_secret": CLIENT_SECRET, "redirect_uris": redirect_urls},
         "certificates": issuer.startswith("https") and str(directory),
     }
-    node, log = Path(playwright.__file__).parent / "driver/node", directory / "provider.log"
+    log = directory / "provider.log"
     with log.open("w") as output:
         process = subprocess.Popen(
-            [node, Path(__file__).with_name("server.cjs"), json.dumps(options)],
+            [shutil.which("node"), Path(__file__).with_name("server.cjs"), json.dumps(options)],
             env={"NODE_PATH": str(MODULES)},
             stdout=output,
             stderr=output,
