@@ -1,7 +1,5 @@
 """Entry point of the `aulario` command. Prefers the bundled `ops` and `es` over other packages of the same name."""
 
-from __future__ import annotations
-
 import os
 import sys
 

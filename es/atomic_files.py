@@ -4,8 +4,6 @@ Every function returns only when its change is on disk, so changes become durabl
 `OSError` on failure.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress

@@ -10,8 +10,6 @@ A batch may contain only arrays, integers, strings, bytes, booleans and nil. Eac
 so the same history always produces the same bytes: there are no map keys to order and no floats to round.
 """
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Sequence
 from hashlib import sha256

@@ -9,8 +9,6 @@ Two guarantees remain. Creating a file needs a working journal, so a creation th
 proves that the flush was real. And overwriting bytes that are already durable needs no journal at all.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Describe an exception from application code in one line."""
 
-from __future__ import annotations
-
 import os
 import sys
 from traceback import format_exception_only, walk_tb

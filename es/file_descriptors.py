@@ -4,14 +4,12 @@ A thread outside our control accepts connections until the soft descriptor limit
 below the hard limit, so that code that runs out of descriptors while opening one of our files can raise it temporarily.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import resource
 from collections.abc import Callable
 from threading import Lock
-from typing import Final, TypeVar
+from typing import Final
 
 RESERVED: Final = 256
 """Number of descriptors kept between the soft limit and the hard limit."""
@@ -19,7 +17,6 @@ RESERVED: Final = 256
 DESCRIPTORS_MAX: Final = 1 << 20
 """Cap on the descriptor limit, even if the host allows more."""
 
-T = TypeVar("T")
 
 _limit_lock = Lock()
 
@@ -42,7 +39,7 @@ def available_descriptors() -> int:
     return (DESCRIPTORS_MAX if hard_limit == resource.RLIM_INFINITY else min(hard_limit, DESCRIPTORS_MAX)) - RESERVED
 
 
-def call_with_spare_descriptors(act: Callable[[], T]) -> T:
+def call_with_spare_descriptors[T](act: Callable[[], T]) -> T:
     """Call `act` and return its result. If it runs out of file descriptors, retry with the soft limit raised."""
     try:
         return act()

@@ -13,8 +13,6 @@ the same arguments, so the state is a function of the log alone (I8).
                must not depend on the state, unless it only tells the client to try again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple, Protocol

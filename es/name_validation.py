@@ -3,8 +3,6 @@
 The rules apply only to new input. Names already in a log are accepted as they are.
 """
 
-from __future__ import annotations
-
 import re
 from itertools import dropwhile
 from typing import Final

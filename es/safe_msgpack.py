@@ -4,8 +4,6 @@ A five-byte header can declare four billion elements, and such headers can be ne
 each header would let a tiny frame exhaust memory.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgpack

@@ -1,7 +1,5 @@
 """Entry point of `aulario`. Ctrl-C exits without a traceback, even during imports."""
 
-from __future__ import annotations
-
 import gc
 import sys
 

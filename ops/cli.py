@@ -3,8 +3,6 @@
 Results go to stdout, logs and errors to stderr. Exit statuses are defined in `ops.commands.terminal.exit_codes`.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """The errors that `ops` expects. A front end derives its exit status, HTTP status or exception from their kind."""
 
-from __future__ import annotations
-
 import errno
 from collections.abc import Mapping
 from enum import IntEnum

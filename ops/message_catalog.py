@@ -1,7 +1,5 @@
 """Internal: load the message templates in `ops/data/web.LANGUAGE.toml`."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 from collections.abc import Iterator, Mapping

@@ -5,8 +5,6 @@ client's streams, environment, directory and network. Tests of startup itself, a
 Python.
 """
 
-from __future__ import annotations
-
 import atexit
 import gc
 import marshal

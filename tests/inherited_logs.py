@@ -4,8 +4,6 @@ The web process forks its previews, and has no log open. A test process that als
 refuses to open a log twice, even in a child. The child must therefore close the handles that it inherits.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from threading import Lock

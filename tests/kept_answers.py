@@ -3,8 +3,6 @@
 A list's table of columns applies to later lists with similar titles, in any term, so test order would change results.
 """
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 

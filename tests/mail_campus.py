@@ -1,7 +1,5 @@
 """A running cluster that sends mail to a test's SMTP server, with a term that is open to requesters."""
 
-from __future__ import annotations
-
 from contextlib import contextmanager
 from datetime import date, timedelta
 from uuid import uuid4

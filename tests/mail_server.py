@@ -1,7 +1,5 @@
 """An SMTP server on loopback that keeps the messages it accepts, and can be told to fail."""
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from contextlib import contextmanager
 from email import message_from_bytes, policy

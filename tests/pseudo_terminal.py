@@ -1,7 +1,5 @@
 """Capture what a terminal of a given width receives."""
 
-from __future__ import annotations
-
 import os
 import pty
 import re

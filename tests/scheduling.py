@@ -1,7 +1,5 @@
 """The order of test files, and which of them run together on one worker."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import groupby
 

@@ -3,8 +3,6 @@
 A test marked `@pytest.mark.seeds(1, 2)` runs once for each seed, which it or its fixtures receive as `seed`.
 """
 
-from __future__ import annotations
-
 import re
 from argparse import ArgumentTypeError
 

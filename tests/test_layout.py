@@ -1,7 +1,5 @@
 """The rules of tests/README.md for where tests and their helpers go."""
 
-from __future__ import annotations
-
 import ast
 from pathlib import Path
 

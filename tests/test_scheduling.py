@@ -1,7 +1,5 @@
 """The order of test files and their distribution among workers."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 from unittest.mock import Mock
 

@@ -4,8 +4,6 @@ pytest-timeout only raises an exception in the test. That alone is not enough, b
 waits for its child without a limit.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import time

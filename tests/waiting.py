@@ -1,7 +1,5 @@
 """How long tests wait for a condition before they fail."""
 
-from __future__ import annotations
-
 from typing import Final
 
 WITHIN_S: Final = 90.0

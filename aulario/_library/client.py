@@ -250,7 +250,7 @@ class Client(Log):
         plan = self._plans_in_doubt.get(key) or self._call(planner, {**arguments, "is_retry": is_retry})
         try:
             result = self._write("send_change", {"plan": plan}, id=arguments["id"], change_id=arguments["change_id"])
-        except (UnknownOutcome, KeyboardInterrupt):
+        except UnknownOutcome, KeyboardInterrupt:
             self._plans_in_doubt[key] = plan
             raise
         except Refused:

@@ -145,7 +145,7 @@ def _watch_logs(cluster: ClusterOptions, source: LogSource, outage_s: float) -> 
             # A machine that has every log reads without a primary, so an outage would look like an idle cluster.
             if is_idle and source.position is None and cluster.data_dir is None:
                 _require_primary(cluster)
-        except (LogUnavailable, EsError, OperationError):
+        except LogUnavailable, EsError, OperationError:
             failing_since_s = failing_since_s or time.monotonic()
             if time.monotonic() - failing_since_s > outage_s:
                 raise

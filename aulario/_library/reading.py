@@ -42,7 +42,7 @@ class Reader:
         self._event_chunks: Iterator[EventChunk] | None = None
 
     @staticmethod
-    def of_log(path: Path) -> "Reader":
+    def of_log(path: Path) -> Reader:
         with checking("path"):
             return Reader(ClusterOptions(path, data_dir=resolve_log_directory(path)))
 

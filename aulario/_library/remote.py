@@ -213,7 +213,7 @@ def fetch_time_zone(addresses: Addresses, timeout_s: float | None) -> tzinfo:
         name = channel.call("open", {}, timeout_s, is_write=False)["time_zone"]
     try:
         return ZoneInfo(name)
-    except (ZoneInfoNotFoundError, ValueError):  # neither the cluster nor its machine has a named zone
+    except ZoneInfoNotFoundError, ValueError:  # neither the cluster nor its machine has a named zone
         return UTC
 
 

@@ -1,7 +1,5 @@
 """Bind the old names of a module's classes, functions, methods and arguments."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from functools import partial, wraps
 from importlib import import_module

@@ -1,7 +1,5 @@
 """Keep old module paths and old names working for imports, pickles and `python -m`."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 from importlib import import_module

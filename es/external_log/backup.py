@@ -4,8 +4,6 @@ A backup reads new batches from the engine, detects that there is no primary, an
 engine has lost.
 """
 
-from __future__ import annotations
-
 from es.codec import Batch, decode_batch
 from es.limits import TAIL_BATCHES_MAX
 from es.log.base import LogHead

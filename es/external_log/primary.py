@@ -1,7 +1,5 @@
 """The primary role when an external engine, such as NATS JetStream, stores the log."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from es.limits import WAITERS_MAX

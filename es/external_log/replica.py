@@ -29,8 +29,6 @@ These rules ensure that no confirmed result is lost:
   protects against an engine that has lost data.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Final

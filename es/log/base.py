@@ -4,8 +4,6 @@ A log is a gap-free chain of commit batches starting at sequence number 1, plus 
 must keep across restarts. One thread writes and any thread may read. Reads see only completed, durable writes.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

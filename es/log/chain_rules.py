@@ -1,7 +1,5 @@
 """Chain validation shared by all log implementations."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from types import MappingProxyType
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """A lock that allows only one process to write to a data directory. LMDB itself would allow several."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import time
@@ -79,6 +77,6 @@ def is_unlocked(path: Path) -> bool:
         os.listdir(f"/proc/{pid}/fd")
     except PermissionError:
         return False
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return True
     return lock_holder_pid(path) is None

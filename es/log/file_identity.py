@@ -1,7 +1,5 @@
 """Internal: detect that an open file is no longer at its path. Writes to it still succeed, but a restart loses them."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

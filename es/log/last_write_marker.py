@@ -8,8 +8,6 @@ The file is never flushed, so after a power failure it may be too low or missing
 a value higher than the log's own count is, because it proves that the log has lost a durable write.
 """
 
-from __future__ import annotations
-
 import os
 import struct
 from contextlib import suppress

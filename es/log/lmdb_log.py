@@ -19,8 +19,6 @@ The memory map never extends past the end of the file, and the file is extended 
 the file system's journal, which is slow and can falsely report that the change is durable.
 """
 
-from __future__ import annotations
-
 import errno
 import mmap
 import os
@@ -32,7 +30,6 @@ from errno import EACCES, EPERM
 from hashlib import sha256
 from itertools import chain
 from pathlib import Path
-from typing import TypeVar
 
 import lmdb
 import lmdb.verify
@@ -71,15 +68,13 @@ _PERMISSION_ERRNOS = frozenset({EACCES, EPERM})
 _RECORD_PREFIX = b"record/"
 _WRITES = b"writes"
 _key = struct.Struct(">Q")
-_Read = TypeVar("_Read", Batch, BatchStamp)
-_Result = TypeVar("_Result")
 
 
 def has_log(directory: Path) -> bool:
     """Return whether a directory holds a log. Raise PermissionError if access to it is denied."""
     try:
         (directory / DATA_FILE).stat()  # since Python 3.14, `exists` also returns False if access is denied
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return False
     return True
 
@@ -400,7 +395,7 @@ class LmdbLog(EventLog):
                     raise LogWriteFailed(self._write_failure) from error
                 raise self._damage_error(str(error)) from error
 
-    def _retry_on_resize(self, begin: Callable[[], _Result]) -> _Result:
+    def _retry_on_resize[Result](self, begin: Callable[[], Result]) -> Result:
         """Call `begin`, adopting the new map size and retrying whenever the writer process has grown the map."""
         while True:
             try:
@@ -465,7 +460,9 @@ def decode_stored_batches(path: Path, items: Iterable[tuple[bytes, bytes]]) -> I
         yield batch
 
 
-def _decode_and_verify(path: Path, read: Callable[[bytes], _Read], key: bytes, value: bytes) -> _Read:
+def _decode_and_verify[Read: (Batch, BatchStamp)](
+    path: Path, read: Callable[[bytes], Read], key: bytes, value: bytes
+) -> Read:
     """Decode a stored batch with `read` and verify its hash and key. Raise `LogDamaged` on a mismatch."""
     try:
         decoded_value = read(value[HASH_BYTES:])

@@ -1,7 +1,5 @@
 """An in-memory implementation of `EventLog`."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterator
 from operator import attrgetter

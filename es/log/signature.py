@@ -3,8 +3,6 @@
 The data is prefixed with a `domain`, so a signature for one kind of data is never valid for another.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from cryptography.exceptions import InvalidSignature
@@ -24,7 +22,7 @@ def is_signature_of(signature: bytes, data: bytes, domain: bytes, public_keys: I
     for key in public_keys:
         try:
             Ed25519PublicKey.from_public_bytes(key).verify(signature, domain + data)
-        except (InvalidSignature, ValueError):
+        except InvalidSignature, ValueError:
             continue
         return True
     return False

@@ -10,8 +10,6 @@ signer's key. Committed events are identical in every log of a cluster (I4), so 
 them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 

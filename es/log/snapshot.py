@@ -10,8 +10,6 @@ first event.
 Snapshots are only an optimization: a process that cannot use one replays the log.
 """
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Collection
 from hashlib import sha256
@@ -172,7 +170,7 @@ def decode(encoded: bytes, layout: str, public_keys: Collection[bytes]) -> Snaps
         header, signature, body = unpack_single_value(encoded)
         format_version, stored_layout, seq, hash_, digest = unpack_single_value(header)
         is_intact = sha256(body).digest() == digest
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         is_intact = False
     if not is_intact:
         raise SnapshotUnusable("the snapshot is damaged")
@@ -197,7 +195,7 @@ def matches_replay(snapshot: Snapshot, projection: Projection, log: EventLog) ->
         return True
     try:  # another build of zlib may have compressed the same values differently
         return _decompress_body(body) == _decompress_body(snapshot.body)
-    except (ValueError, zlib.error):
+    except ValueError, zlib.error:
         return False
 
 

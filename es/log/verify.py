@@ -4,8 +4,6 @@ LMDB memory-maps its file, so reading a truncated file raises SIGBUS and reading
 therefore has a child process read the log first (`verify_in_child`) and treats such a crash as log damage.
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

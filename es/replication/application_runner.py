@@ -4,8 +4,6 @@ Nothing that an application returns enters a batch until it is known to be stora
 unless `evolve` has applied it. Each failure is reported as an `ApplicationFailed` effect.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, Final
 

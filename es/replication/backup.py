@@ -3,8 +3,6 @@
 It also measures how long the primary has been silent or stuck, which triggers failover (R2, R5, R8, R21).
 """
 
-from __future__ import annotations
-
 from es.codec import Batch, decode_batch
 from es.errors import RemoteProtocolError
 from es.limits import STASH_FRAMES_MAX, TAIL_BATCHES_MAX

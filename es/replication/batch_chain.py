@@ -1,7 +1,5 @@
 """A node's hash chain of batches: the durable log plus its most recent batches in memory."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Internal: the stamps and the pacing of the primary's beacons (R7, R9)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from es.replication.clock_reading import ClockReading

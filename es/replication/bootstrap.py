@@ -1,7 +1,5 @@
 """Create a cluster's first membership record (register) on a witness that has none (R18)."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from es.replication.messages import Challenge, Register, Unregistered, sorted_members

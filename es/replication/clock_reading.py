@@ -1,7 +1,5 @@
 """Clock readings, which the pure core receives as arguments instead of reading a clock itself."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 LONG_AGO_US = -(1 << 62)

@@ -1,7 +1,5 @@
 """The commit rule (R1) as pure functions: which events are committed, and how many nodes store them."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 
 from es.replication.messages import Member

@@ -1,7 +1,5 @@
 """The role-independent state of a server: its log, application state, membership record and pending effects."""
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from collections.abc import Callable, Sequence
 from functools import partial

@@ -4,8 +4,6 @@ Results are stored in groups called scopes, such as one per academic term, and a
 table may hold a million results, so keys and values are plain bytes to save memory.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

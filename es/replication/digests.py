@@ -5,8 +5,6 @@ point), every server hashes the state that results from all earlier batches. The
 the same state without coordinating. Log time advances even when nothing is written, so idle servers are compared too.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable
 from typing import Final, NamedTuple

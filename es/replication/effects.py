@@ -17,8 +17,6 @@ The shell must carry them out in the order in which they are returned:
     Halt         Report the message and stop the process. The node must send nothing more.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, Literal, NamedTuple, TypeAlias, get_args

@@ -1,7 +1,5 @@
 """The kernel's own events, stored in the same log as application events under the application name `es`."""
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple, TypeAlias
 
 from es.codec import LogEntry

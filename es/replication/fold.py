@@ -1,7 +1,5 @@
 """The state of all applications at one log position, computed only from the events up to it (I8)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

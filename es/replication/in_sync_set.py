@@ -1,7 +1,5 @@
 """Internal: the in-sync set that a server requests when it claims an epoch or changes members (R3 to R5, R12, R20)."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from es.limits import JOIN_WINDOW_BATCHES

@@ -1,7 +1,5 @@
 """Internal: what a server knows about log time before it becomes primary (R13)."""
 
-from __future__ import annotations
-
 from es.replication.clock_reading import ClockReading
 
 

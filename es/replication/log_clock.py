@@ -1,7 +1,5 @@
 """Log time: the timestamp that the primary, and no other node, assigns to each batch (R13)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 

@@ -4,8 +4,6 @@ A valid log has one primary per epoch, epochs that never decrease, and a hash ch
 of the stored bytes instead, use `python -m es.log.verify`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 

@@ -7,8 +7,6 @@ Each message is a msgpack array whose first element names its kind. `unpack` val
 RemoteProtocolError for invalid input.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, NamedTuple, TypeAlias
 

@@ -8,8 +8,6 @@ epochs that this node starts in order to shrink or grow the in-sync set (R6b). I
 instance is discarded along with all speculative state.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from typing import Any
 

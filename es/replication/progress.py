@@ -1,7 +1,5 @@
 """Internal: what the primary knows about its backups (R1 to R3, R7, R12). Nothing here sends a message or writes."""
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Internal: the primary's queue of reads that wait for a commit and for the backups' confirmation (R7)."""
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import dataclass
 

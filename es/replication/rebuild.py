@@ -3,8 +3,6 @@
 This module is internal; `es.replication.witness` exports its public names.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from typing import NamedTuple
 

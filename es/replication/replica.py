@@ -8,8 +8,6 @@ promising an epoch and claiming it (R5, R6). The roles are defined in role_trans
 the backup in backup.py. Heartbeats and pre-votes are paced in witness_pacing.py.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any, Final, NamedTuple
 

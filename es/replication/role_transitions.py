@@ -1,7 +1,5 @@
 """The roles of a data node, and the table of allowed transitions by current role and reason."""
 
-from __future__ import annotations
-
 from enum import Enum
 
 

@@ -4,8 +4,6 @@ A working primary removes a backup that keeps asking to take over, because that 
 A primary that fails to do so is stuck. The verdict only permits a takeover (R5), so a wrong one loses nothing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Final, NamedTuple
 

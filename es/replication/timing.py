@@ -3,8 +3,6 @@
 None affects safety, unless the primary runs release 0.4.0 or earlier and therefore reads under a lease (R7).
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import NamedTuple
 

@@ -9,8 +9,6 @@ The shell must make a `SaveRegister` durable before it carries out later effects
 fails, it must discard those effects and call `on_save_failed`, or end the process. It must end the process on `Halt`.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection
 from dataclasses import dataclass

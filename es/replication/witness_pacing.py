@@ -1,7 +1,5 @@
 """Internal: when a server sends heartbeats and pre-votes to the witness (R5, R9, R15)."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from es.replication.backup import BackupRole

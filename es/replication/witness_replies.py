@@ -4,8 +4,6 @@ Only the reply to the notice shows that the witness's disk works, but replies do
 requests are unanswered, at least one of the next n + 1 replies must answer a notice.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 OUTSTANDING_MAX: Final = 32

@@ -10,8 +10,6 @@ If one request finished before another began, it must come earlier in the log. A
 uncommitted state shows up as a sequence number that is too low.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Sequence
 from itertools import combinations

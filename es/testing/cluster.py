@@ -4,8 +4,6 @@ The replicas and the witness are the production cores. Only their environment is
 unflushed writes in a crash.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable, Sequence
 from typing import Any, Final, NamedTuple, Protocol

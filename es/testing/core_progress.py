@@ -4,8 +4,6 @@ A *core* is the witness and `min_copies` servers, one of them in sync. Only the 
 serve then violates liveness, unless it has met one of the limits that R21 states.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Collection
 from itertools import permutations

@@ -5,8 +5,6 @@ the rule fails. See `es.testing.scripted_scenario` for the script syntax. Schedu
 rules that protect the read lease of an older primary during a rolling upgrade.
 """
 
-from __future__ import annotations
-
 from es.testing.replacement_schedules import REPLACEMENT_SCHEDULES
 from es.testing.takeover_schedules import TAKEOVER_SCHEDULES
 

@@ -1,7 +1,5 @@
 """A simulated disk with durable and in-flight writes and several failure modes."""
 
-from __future__ import annotations
-
 import random
 from collections import deque
 

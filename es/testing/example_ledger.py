@@ -1,7 +1,5 @@
 """A minimal application for testing the kernel: idempotent credits and their running total."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """Coverage of a simulation run: role transitions, fault kinds and ordered pairs of faults."""
 
-from __future__ import annotations
-
 from collections import Counter
 from itertools import product
 from typing import Any, NamedTuple

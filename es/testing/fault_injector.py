@@ -1,7 +1,5 @@
 """Inject a seeded, numbered sequence of faults into a simulated cluster."""
 
-from __future__ import annotations
-
 import random
 from collections import Counter
 from collections.abc import Callable, Collection, Sequence

@@ -1,7 +1,5 @@
 """Fault profiles: which faults a schedule injects, and how often."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace

@@ -4,8 +4,6 @@ Processes, including the witness, can crash or freeze. Disks can fail, hang, los
 replaced. A server can be made reachable by readers only.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 from itertools import permutations
 from typing import Any, Final, NamedTuple

@@ -1,7 +1,5 @@
 """Internal: a server that reads under a lease, as release 0.4.0 does, for simulating a rolling upgrade."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from es.replication.clock_reading import ClockReading

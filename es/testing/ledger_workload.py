@@ -4,8 +4,6 @@ Every total they read is checked against the log (I6). It must match a committed
 before the read began, and be no lower than any total read before it began.
 """
 
-from __future__ import annotations
-
 import random
 from bisect import bisect_right
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Run one seeded schedule: apply load under faults, heal a core and then the rest, and disturb the idle cluster."""
 
-from __future__ import annotations
-
 import random
 from collections import Counter
 from collections.abc import Callable, Collection, Sequence

@@ -1,7 +1,5 @@
 """Simulated clients that send one command at a time and retry on the next server until they get a reply."""
 
-from __future__ import annotations
-
 import random
 from dataclasses import dataclass
 from typing import Any

@@ -34,8 +34,6 @@ Links are reliable and fast unless the script says otherwise, and all of the che
 line, the cluster is healed and left to settle; that phase is not traced.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import replace

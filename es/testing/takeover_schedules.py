@@ -1,7 +1,5 @@
 """Internal: hand-written schedules in which the primary seems gone or stuck (R5, R7, R21), by the mutant detected."""
 
-from __future__ import annotations
-
 _READ_AT_DEPOSED_PRIMARY = """
 > run 1010
 > cut a b

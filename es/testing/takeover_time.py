@@ -1,7 +1,5 @@
 """Internal: check that a new primary continues the log time of its predecessor (R13)."""
 
-from __future__ import annotations
-
 import math
 
 from es.codec import Batch

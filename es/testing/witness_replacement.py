@@ -1,7 +1,5 @@
 """Replace a simulated cluster's witness while its servers run (R19). This module is internal."""
 
-from __future__ import annotations
-
 import random
 from copy import copy
 from typing import Any, NamedTuple

@@ -3,8 +3,6 @@
 Simulated clocks advance at the same rate but agree on nothing else.
 """
 
-from __future__ import annotations
-
 import random
 from collections import Counter
 from collections.abc import Callable, Sequence

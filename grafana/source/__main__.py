@@ -1,7 +1,5 @@
 """`python -m grafana.source`: generate the dashboards, and `prometheus.yml` for a cluster on the default ports."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Final

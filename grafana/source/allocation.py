@@ -1,7 +1,5 @@
 """The *Allocation* dashboard: latency, results and remaining rooms."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from grafana.source.panels import (

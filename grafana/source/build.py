@@ -1,7 +1,5 @@
 """Convert dashboard descriptions to Grafana's JSON with the Grafana Foundation SDK."""
 
-from __future__ import annotations
-
 import json
 import tomllib
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """The *Cluster* dashboard: roles, failovers, replication, disks and refused peers."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from grafana.source.latency import LATENCY_DETAILS

@@ -1,7 +1,5 @@
 """The row of the *Cluster* dashboard that breaks latency down by operation and route."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from grafana.source.panels import BAD, COUNT, GOOD, SECONDS, Kind, Limit, Panel, Query, Row

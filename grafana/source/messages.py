@@ -1,7 +1,5 @@
 """The *Messages* dashboard: a messenger's clients, latency, stores and locks."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from grafana.source.panels import (

@@ -1,7 +1,5 @@
 """Plain data types that describe a dashboard."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from enum import Enum
 from typing import Final, Literal, NamedTuple

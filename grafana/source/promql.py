@@ -1,7 +1,5 @@
 """PromQL building blocks that work at any time range and scrape interval."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from grafana.source.panels import Query

@@ -1,7 +1,5 @@
 """Panels and colors that appear on more than one dashboard."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Final

@@ -4,8 +4,6 @@ Users and advertisers send a message in the same steps: lock the group, store th
 OP1 to OP6 are the exercise's names for login, send, logout, follow, stop following and advertise.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import OrderedDict

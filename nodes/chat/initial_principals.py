@@ -3,8 +3,6 @@
 People get theirs from `aulario chat person`.
 """
 
-from __future__ import annotations
-
 from nodes.chat.principals import service_principal
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.key_management import LOCAL, node_principals

@@ -4,8 +4,6 @@ It obtains an epoch (a generation number) from the chat server, and regularly co
 started.
 """
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Iterator, Mapping
 from typing import Any, ClassVar, Final

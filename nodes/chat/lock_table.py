@@ -5,10 +5,8 @@ locks only if the manager confirmed within the last CONFIRMED_US that it is the 
 until all its predecessor's locks have expired. A group therefore never has two valid locks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
-from typing import Final, Generic, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from nodes.chat.wire import BUSY, EPOCH_NUMBERS, LOST, OK
 from nodes.keys.principals import Principal
@@ -20,8 +18,6 @@ CONFIRMED_US: Final = 1_000_000
 SUCCESSION_US: Final = CONFIRMED_US + LEASE_US
 """How long after a new service obtains its epoch a lock from its predecessor may still be valid."""
 
-W = TypeVar("W", bound=Hashable)
-
 
 class _LockOwner(NamedTuple):
     """The principal and transaction that request a lock. A retried request gets the same lock."""
@@ -30,7 +26,7 @@ class _LockOwner(NamedTuple):
     transaction_id: str
 
 
-class _LockRequest(NamedTuple, Generic[W]):
+class _LockRequest[W: Hashable](NamedTuple):
     group: str
     waiter: W
     until_us: int
@@ -42,7 +38,7 @@ class _Lease(NamedTuple):
     until_us: int
 
 
-class LockAnswer(NamedTuple, Generic[W]):
+class LockAnswer[W: Hashable](NamedTuple):
     """The reply to a queued lock request: OK with the lock's number, or BUSY if it waited too long."""
 
     waiter: W
@@ -50,7 +46,7 @@ class LockAnswer(NamedTuple, Generic[W]):
     number: int = 0
 
 
-class LockTable(Generic[W]):
+class LockTable[W: Hashable]:
     """Grant per-group write locks, at most one per person. No locks are granted before `begin_epoch` is called."""
 
     def __init__(self) -> None:

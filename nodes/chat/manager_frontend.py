@@ -3,8 +3,6 @@
 Changes to groups and users are submitted to the replicated log. `SubscriptionHub` handles subscriptions and messages.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial

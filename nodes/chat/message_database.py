@@ -3,8 +3,6 @@
 The event loop never waits for the disk. Jobs that are queued together are committed in one transaction.
 """
 
-from __future__ import annotations
-
 import os
 import sqlite3
 from collections import deque

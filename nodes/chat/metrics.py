@@ -1,7 +1,5 @@
 """Prometheus metrics of chat subscriptions and deliveries. Only the primary has connected clients."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

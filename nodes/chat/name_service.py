@@ -4,8 +4,6 @@ Clients only need the binder's address. Its entries are kept in memory: services
 restarted binder is complete again within a second.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import ClassVar, Final, NamedTuple
 

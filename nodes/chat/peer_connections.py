@@ -1,7 +1,5 @@
 """Outgoing connections from one chat process to others, and the requests sent on them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from functools import partial

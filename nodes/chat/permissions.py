@@ -2,8 +2,6 @@
 (nodes.transport.authorization).
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from nodes.chat.principals import ADVERTISER, CENSOR, KINDS, LOCK, PERSONS, STORE, USER

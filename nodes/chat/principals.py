@@ -3,8 +3,6 @@
 user:ana   censor:eva   advertiser:libreria   binder   lock:a   store:1   server:a   witness   operator:local
 """
 
-from __future__ import annotations
-
 from operator import not_
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Entry points of the chat processes: the replicated servers (nodes.replication.server) and the auxiliary services."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Final

@@ -4,8 +4,6 @@ With fewer than two stores, requests fail, so the storage favors consistency ove
 more than two replies, so a read can miss a message that two other stores have just accepted (PC/EL).
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Coroutine, Sequence
 from typing import Any, Final

@@ -3,8 +3,6 @@
 After a failover, the new primary reloads them from the message stores.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

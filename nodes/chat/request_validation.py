@@ -1,7 +1,5 @@
 """Parse, authorize and rate-limit incoming requests. Every chat process does this before handling a request."""
 
-from __future__ import annotations
-
 from collections import Counter, OrderedDict
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final, NamedTuple

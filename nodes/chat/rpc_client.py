@@ -4,8 +4,6 @@ Addresses come from the name service (binder). A request is retried until it is 
 service's current address.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import secrets

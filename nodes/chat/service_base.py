@@ -3,8 +3,6 @@
 Each runs as a process with one listening socket.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, ClassVar, NamedTuple

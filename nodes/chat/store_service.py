@@ -1,7 +1,5 @@
 """Store process: keep a copy of every message (`message_database`) and fetch missing ones from other stores."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from functools import partial
 from typing import Any, ClassVar, Final

@@ -6,12 +6,10 @@ and all receive the same events. Subscriptions are leases that expire unless ren
 queued for disconnected screens, only counted.
 """
 
-from __future__ import annotations
-
 from collections import Counter, OrderedDict, deque
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Set
 from dataclasses import dataclass, field
-from typing import Any, Final, Generic, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 from es.codec import Batch
 from es.replication.clock_reading import ClockReading
@@ -45,11 +43,9 @@ PUBLICATIONS_MAX: Final = 1_000
 NAMED_MAX: Final = 20
 """Largest group in which every arrival and departure is announced, even to clients that asked for counts only."""
 
-S = TypeVar("S", bound=Hashable)
-
 
 @dataclass(eq=False, slots=True)
-class Subscriber(Generic[S]):
+class Subscriber[S: Hashable]:
     """One subscribed client connection, called a screen.
 
     `topics` is shared by all screens of one person. `sent` counts the events addressed to the screen, `read` those that
@@ -75,7 +71,7 @@ class Subscriber(Generic[S]):
 
 
 @dataclass(eq=False, slots=True)
-class OnlineUser(Generic[S]):
+class OnlineUser[S: Hashable]:
     """An online user or moderator, with their subscriptions and connected clients (screens)."""
 
     topics: set[str] = field(default_factory=set)
@@ -99,7 +95,7 @@ class _QueuedEvent:
         return self.payloads[encoding]
 
 
-class Delivery(NamedTuple, Generic[S]):
+class Delivery[S: Hashable](NamedTuple):
     """An encoded event for one client. `number` is its sequence number among that client's events."""
 
     session: S
@@ -107,7 +103,7 @@ class Delivery(NamedTuple, Generic[S]):
     number: int
 
 
-class SubscriptionHub(Generic[S]):
+class SubscriptionHub[S: Hashable]:
     """Track subscriptions to chat groups and fan out events to them.
 
     `registry` holds only committed state, because a login checked against uncommitted state could miss a membership. It

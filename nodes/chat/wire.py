@@ -5,8 +5,6 @@ A message is one map, encoded as msgpack or JSON. In a request, the field `tipo`
 `transaction_id` is a pushed event.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from typing import Any, Final, NamedTuple
@@ -324,6 +322,6 @@ def decode_reply(payload: bytes) -> Mapping[str, Any]:
     """Decode a reply or event. Return an empty mapping if the payload is malformed."""
     try:
         [message] = parse(payload).items
-    except (UnreadablePayload, ValueError):
+    except UnreadablePayload, ValueError:
         return {}
     return message if type(message) is dict else {}

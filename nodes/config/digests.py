@@ -4,8 +4,6 @@ Each process reports only settings that it uses, so that a change needs no resta
 addresses are left out, because they may differ between machines.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import asdict

@@ -5,8 +5,6 @@ value's source (file and line, variable or option), its key, and the problem. Fo
 closest known one.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import tomllib

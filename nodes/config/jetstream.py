@@ -1,7 +1,5 @@
 """The `[engine]` table of `aulario.toml`, which stores the log in NATS JetStream."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The `[mail]` table of `aulario.toml`, for sending notices through an SMTP relay."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field

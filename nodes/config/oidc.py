@@ -1,7 +1,5 @@
 """Internal: the `[web.oidc]` table of `aulario.toml`. `schema.OIDC` describes its keys."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Convert the configured timing, in milliseconds, to the replication protocol's microseconds."""
 
-from __future__ import annotations
-
 from es.replication import timing
 from nodes.config.cluster import TimingConfig
 

@@ -5,8 +5,6 @@ suggests the closest known key. The tables in docs/reference/configuration.md ar
 tests.docs.configuration_page`).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Mapping
 from datetime import date
@@ -153,7 +151,7 @@ def _check_breaks(value: object) -> tuple[tuple[str, str, str], ...]:
 def _check_time_zone(value: object) -> str:
     try:
         return ZoneInfo(_check_string(value)).key
-    except (ValueError, OSError, ZoneInfoNotFoundError):
+    except ValueError, OSError, ZoneInfoNotFoundError:
         raise ValueError("must be the IANA name of a time zone, such as America/Bogota") from None
 
 

@@ -1,7 +1,5 @@
 """The dates that a term gets when it is opened: a `[dates."TERM"]` table of `aulario.toml`."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 

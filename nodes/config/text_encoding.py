@@ -1,7 +1,5 @@
 """Decode the text files that editors save: UTF-8 with or without a byte order mark (BOM), or UTF-16 with one."""
 
-from __future__ import annotations
-
 from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 from collections.abc import Iterator
 from io import StringIO

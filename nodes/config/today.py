@@ -4,8 +4,6 @@
 Timestamps in the log, leases and deadlines always use the real clock.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from datetime import UTC, datetime, tzinfo

@@ -1,7 +1,5 @@
 """The web interface on each server's machine: its addresses, with the defaults filled in."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Final, NamedTuple
 

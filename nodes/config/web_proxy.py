@@ -1,7 +1,5 @@
 """The `[web]` table of `aulario.toml`: HTTPS, and the university's name and sign-in."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Read a NATS credentials file, which contains a user JWT and the seed of the user's signing key."""
 
-from __future__ import annotations
-
 import re
 from base64 import b32decode, b64encode
 from collections.abc import Callable

@@ -4,15 +4,13 @@ It replaces `nodes.replication.peer_links.PeerLinks` and implements the external
 `es.external_log.replica`. The NATS client runs in a background thread.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 from collections import Counter, deque
 from collections.abc import Awaitable, Callable, Collection
 from contextlib import suppress
 from threading import Thread
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from nats.aio.msg import Msg
 from nats.errors import ConnectionClosedError
@@ -38,8 +36,6 @@ CHECK_EVERY_S: Final = 2.0
 
 TO_ALL: Final = "beacon"
 NO_STREAM: Final = "NATS has no stream {!r}: create it with `aulario engine fill`"
-
-Answer = TypeVar("Answer")
 
 
 class JetStreamLink:
@@ -275,7 +271,7 @@ class JetStreamLink:
             batches=tuple(batches),
         )
 
-    async def _retry(self, operation: Callable[..., Awaitable[Answer]], *args: Any) -> Answer:
+    async def _retry[Answer](self, operation: Callable[..., Awaitable[Answer]], *args: Any) -> Answer:
         """Call `operation` until it succeeds, and record each NATS or network error as the current problem."""
         try:
             while True:

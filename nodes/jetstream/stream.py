@@ -1,7 +1,5 @@
 """Access to the NATS JetStream stream that stores the log. It contains exactly one message per batch, in order."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import ssl

@@ -1,7 +1,5 @@
 """The settings that a JetStream stream needs in order to store the log without losing events."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 

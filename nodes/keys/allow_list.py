@@ -1,7 +1,5 @@
 """The allow-list of public keys, loaded from the files in `allowed/` (see nodes.keys.public_keys)."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """A process's allow-list, reloaded when it changes on disk and shared by all principals in the process."""
 
-from __future__ import annotations
-
 import time
 from pathlib import Path
 from threading import Lock

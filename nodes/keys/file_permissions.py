@@ -5,8 +5,6 @@ access. When running as root, the owner of the directory is trusted as well. Oth
 `keys` with another directory.
 """
 
-from __future__ import annotations
-
 import grp
 import os
 import pwd

@@ -1,7 +1,5 @@
 """Read and write key files, which are TOML files of strings. nodes.keys.public_keys describes their contents."""
 
-from __future__ import annotations
-
 import os
 import re
 import tomllib
@@ -91,7 +89,7 @@ def parse_fields(path: Path, data: bytes) -> Mapping[str, str]:
     """Parse a key file into its fields. Raises KeysError, whose message never quotes the file."""
     try:
         fields = tomllib.loads(decode_text(data))
-    except (ValueError, RecursionError):  # their messages may quote secrets from the file
+    except ValueError, RecursionError:  # their messages may quote secrets from the file
         raise malformed_key_error(path, "it is not TOML") from None
     if not all(isinstance(value, str) for value in fields.values()):
         raise malformed_key_error(path, "every value must be a string")

@@ -11,8 +11,6 @@ After every step, the owner uses the key that its peers expect. A lock allows on
 (nodes.keys.keys_lock).
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from datetime import UTC, datetime, timedelta
 from pathlib import Path

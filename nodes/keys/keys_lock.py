@@ -1,7 +1,5 @@
 """A lock that serializes key changes. Concurrent changes could leave an allowed key without its secret key."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress

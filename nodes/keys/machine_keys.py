@@ -4,8 +4,6 @@ The principal alone does not tell: every server's machine has its own key for `o
 `machines/NAME.toml` in the key directory maps the fingerprint of each of the machine's keys to its principal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping
 from pathlib import Path
 from typing import Final

@@ -5,8 +5,6 @@
 Every cluster has these kinds. An application adds its own, as nodes.rooms.principals does.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from operator import not_
 from typing import Final, NamedTuple, TypeAlias

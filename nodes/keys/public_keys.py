@@ -12,8 +12,6 @@ NAME is the principal's text form with `-` for `:` and `/`, and `all` for `*`. I
 server also has an Ed25519 key (hexadecimal). All files are replaced atomically and durably.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import secrets

@@ -6,8 +6,6 @@
 Allowing the public key creates a single file, so the principal and its peers switch to the new key at the same moment.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator

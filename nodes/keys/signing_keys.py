@@ -1,7 +1,5 @@
 """The Ed25519 keys for checkpoint signatures: this server's secret key and the public keys of all servers."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from nodes.keys import principals

@@ -1,7 +1,5 @@
 """Report the free space of the disk on which a process stores its files. This module is internal."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from typing import Any, Final

@@ -14,8 +14,6 @@ HEAD get 405. There is no authentication, so the number of connections and a req
 (requirement A20).
 """
 
-from __future__ import annotations
-
 import io
 import json
 import math

@@ -1,7 +1,5 @@
 """Prepare a forked child that computes a result from its copy of the parent's memory."""
 
-from __future__ import annotations
-
 import gc
 import os
 import signal

@@ -1,7 +1,5 @@
 """Prometheus histograms with fixed buckets. An observation costs one binary search and two additions."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Sequence
 from typing import Final

@@ -4,8 +4,6 @@ libzmq resolves a name at every attempt to connect, in the thread that carries a
 would thus stop a process from reaching its live peers for as long as one peer is down. So libzmq gets only addresses.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import time

@@ -1,7 +1,5 @@
 """Internal: the outcome of a background job, which `/status` and the metrics report in the same way for every job."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Callable, Iterator, Mapping
@@ -54,7 +52,7 @@ def read_job_status(path: Path) -> JobStatus:
     try:
         stored = json.loads(path.read_bytes())
         return JobStatus(**stored["job"]) if stored["format"] == _FORMAT else JobStatus()
-    except (OSError, ValueError, TypeError, KeyError):
+    except OSError, ValueError, TypeError, KeyError:
         return JobStatus()
 
 

@@ -1,7 +1,5 @@
 """Internal: a latency histogram whose series are created on first use."""
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Iterator, Sequence

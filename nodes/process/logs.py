@@ -4,8 +4,6 @@ Each line is a JSON object with the fields ts, level and event, plus others such
 terminal and with `--log-text`, lines are formatted for human readers. In the systemd journal, they have a priority.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable, Mapping

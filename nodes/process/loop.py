@@ -8,8 +8,6 @@ Nothing may block the loop, or heartbeats and beacons would stop; a separate thr
 again for each source, because a process can be suspended at any instruction.
 """
 
-from __future__ import annotations
-
 import ctypes
 import gc
 import os

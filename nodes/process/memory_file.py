@@ -1,7 +1,5 @@
 """In-memory files for passing data between processes. Unlike a pipe or a disk, they do not fill up."""
 
-from __future__ import annotations
-
 import os
 import tempfile
 from contextlib import suppress

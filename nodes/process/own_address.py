@@ -3,8 +3,6 @@
 Listening sockets stay open when their address is removed, so nothing else would report it before the next start.
 """
 
-from __future__ import annotations
-
 import errno
 import socket
 from typing import Final

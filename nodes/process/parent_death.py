@@ -1,7 +1,5 @@
 """Terminate a child process when its parent exits."""
 
-from __future__ import annotations
-
 import ctypes
 import os
 import signal

@@ -1,7 +1,5 @@
 """Load modules and other permanent objects without the cost of garbage collection."""
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Iterator
 from contextlib import contextmanager

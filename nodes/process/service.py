@@ -1,7 +1,5 @@
 """Internal: what a process does differently as a service. It survives SIGHUP, and gives its log lines a priority."""
 
-from __future__ import annotations
-
 import os
 import signal
 from typing import Final

@@ -4,8 +4,6 @@ Each participant runs only when one of its sources was ready or its deadline has
 fixed cost of an iteration over more work, and the sockets of idle participants are not polled.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from math import inf
 

@@ -1,7 +1,5 @@
 """Report process status to systemd (sd_notify). This does nothing outside a `Type=notify` service."""
 
-from __future__ import annotations
-
 import os
 import socket
 from contextlib import suppress

@@ -5,8 +5,6 @@ The suffix lets `aulario status` tell two builds apart, and makes pip install a 
 The build also loads this module, so it must not import anything from the project.
 """
 
-from __future__ import annotations
-
 import subprocess
 from datetime import UTC, datetime
 from functools import cache
@@ -49,5 +47,5 @@ def _git_output(folder: Path, *arguments: str) -> str:
     command = ["git", "-C", str(folder), *arguments]
     try:
         return subprocess.run(command, capture_output=True, text=True, check=True, timeout=20).stdout
-    except (OSError, subprocess.SubprocessError):
+    except OSError, subprocess.SubprocessError:
         return ""

@@ -16,8 +16,6 @@ The server also stops if the log or the disk fails, or if `replica.submit` itsel
 Callbacks that are registered with the event loop are not protected.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple
 

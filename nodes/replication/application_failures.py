@@ -1,7 +1,5 @@
 """Log and count the application failures that a process has contained."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final, TypeAlias

@@ -1,7 +1,5 @@
 """A server's two listening sockets for clients: one for requests, and one for heartbeats that identify the primary."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from functools import partial

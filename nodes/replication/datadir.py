@@ -4,8 +4,6 @@ That record, the register, names the primary and the servers in sync. An incarna
 data directory of a server.
 """
 
-from __future__ import annotations
-
 import secrets
 import shutil
 from collections.abc import Collection, Iterator, Sequence

@@ -4,11 +4,9 @@ A server that stopped would take the cluster down, because the client then sends
 server still stops if the replica, the log or the disk has failed, or if the front end no longer works at all.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from operator import length_hint
-from typing import Final, TypeVar
+from typing import Final
 
 from es.codec import Batch
 from es.replication.clock_reading import ClockReading
@@ -24,10 +22,8 @@ STUCK_US: Final = 10_000_000
 Such a front end cannot serve clients, but its server would keep sending heartbeats and remain the primary.
 """
 
-T = TypeVar("T")
 
-
-class _TrackedList(list[T]):
+class _TrackedList[T](list[T]):
     """A list that knows how far it has been iterated, without any cost per item."""
 
     def __init__(self, items: Sequence[T]) -> None:

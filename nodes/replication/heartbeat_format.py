@@ -5,8 +5,6 @@ is for older subscribers, which treat any heartbeat as proof of a working server
 a second.
 """
 
-from __future__ import annotations
-
 import json
 from functools import lru_cache
 from typing import Any, Final, NamedTuple
@@ -89,7 +87,7 @@ def _parse_heartbeat(frame: bytes) -> ServerHeartbeat | None:
             in_sync=tuple(map(_check_text, _check_list(fields["in_sync"]))),
             waits_for=_check_text(fields["waits_for"]) if "waits_for" in fields else None,
         )
-    except (ValueError, TypeError, KeyError, RecursionError):
+    except ValueError, TypeError, KeyError, RecursionError:
         return None
     return heartbeat if type(heartbeat.active) is bool else None
 

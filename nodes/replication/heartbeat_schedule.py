@@ -1,7 +1,5 @@
 """Schedule and build a server's heartbeats to clients. This module does no I/O."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from es.name_validation import TEXT_CHARS_MAX

@@ -5,8 +5,6 @@ notifies the loop of completed writes. After a failed write the process must exi
 engine's files is unknown.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Callable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Internal: the longest recent time for which a primary's event loop read no messages."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from typing import Final

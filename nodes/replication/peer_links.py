@@ -5,8 +5,6 @@ port. It binds the matching two PUB sockets and a ROUTER. A message that cannot 
 protocol recovers from the loss.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from functools import partial

@@ -1,7 +1,5 @@
 """Keep the latest committed `EpochStarted` events for `/status`, where `aulario up` reads them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, Final
 

@@ -5,8 +5,6 @@ server restarts before the next scrape. These series are taken from the log's `E
 server that follows the log reports the same failovers, identified by their epoch.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 

@@ -1,7 +1,5 @@
 """Internal: write the witness's register, and report whether its disk works."""
 
-from __future__ import annotations
-
 import time
 from dataclasses import replace
 from pathlib import Path

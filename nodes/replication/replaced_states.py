@@ -1,7 +1,5 @@
 """Free application states that a server has replaced."""
 
-from __future__ import annotations
-
 import gc
 
 from es.replication.data_node import DataNode

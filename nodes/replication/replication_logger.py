@@ -1,7 +1,5 @@
 """Log the progress of replication in plain words, so that one server's log explains what happened to it. Internal."""
 
-from __future__ import annotations
-
 from es.replication.backup import BackupRole
 from es.replication.clock_reading import ClockReading
 from es.replication.messages import Batches, Register

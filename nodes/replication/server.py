@@ -8,8 +8,6 @@ The replica (es.replication.replica) makes all decisions and does no I/O. `Serve
 effects that it returns. The application (nodes.replication.application) defines the events and the client protocol.
 """
 
-from __future__ import annotations
-
 import signal
 from collections.abc import Iterable, Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """A server's HTTP status and health checks. They run in the exporter's thread and must not modify anything."""
 
-from __future__ import annotations
-
 import os
 from typing import Any
 

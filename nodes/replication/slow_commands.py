@@ -5,8 +5,6 @@ signal handler continues the heartbeats to the witness. Its timer counts process
 frozen or blocked.
 """
 
-from __future__ import annotations
-
 import signal
 import threading
 import time

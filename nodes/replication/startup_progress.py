@@ -1,7 +1,5 @@
 """Report a server's startup progress, and why it cannot serve, to the log and to systemd."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from es.replication.clock_reading import ClockReading

@@ -1,7 +1,5 @@
 """Internal: fetch the `/status` of one process."""
 
-from __future__ import annotations
-
 import json
 from socket import create_connection
 from typing import Any, Final
@@ -23,7 +21,7 @@ def fetch_status(url: str) -> dict[str, Any] | None:
         with create_connection((address, port), STATUS_TIMEOUT_S) as connection, connection.makefile("rb") as answer:
             connection.sendall(build_status_request(url))
             return parse_status(answer.read(STATUS_BYTES_MAX))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
 
 

@@ -1,7 +1,5 @@
 """The witness process: sockets, storage and metrics around the protocol in es.replication.witness."""
 
-from __future__ import annotations
-
 import os
 import secrets
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Internal: the remedy for a witness whose register is missing, damaged or outdated."""
 
-from __future__ import annotations
-
 from nodes.config.cluster import ClusterConfig, http_address
 
 

@@ -4,8 +4,6 @@ The file starts with a SHA-256 checksum and is replaced atomically. Each change 
 the replaced file becomes the next spare, so that a change needs no free disk space.
 """
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from hashlib import sha256

@@ -1,7 +1,5 @@
 """Internal: metrics of how long clients waited, which several kinds of process export under the same names."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from prometheus_client.core import GaugeMetricFamily, HistogramMetricFamily

@@ -1,7 +1,5 @@
 """Build the state machine from a cluster's configuration."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import TYPE_CHECKING
 from zoneinfo import ZoneInfo

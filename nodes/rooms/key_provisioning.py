@@ -1,7 +1,5 @@
 """List the principals of a room allocation cluster and create their keys."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from nodes.config.cluster import ClusterConfig

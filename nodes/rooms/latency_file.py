@@ -11,8 +11,6 @@ Storage is best effort and never calls fsync. Samples that overflow the queue or
 dropped, and a killed process loses those of the last fraction of a second.
 """
 
-from __future__ import annotations
-
 import struct
 import time
 from collections import deque

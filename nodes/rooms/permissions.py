@@ -1,7 +1,5 @@
 """Authorization rules of the room allocation application (see nodes.transport.authorization)."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from nodes.rooms.principals import EVERY_PROGRAM, KINDS, REQUESTER, Principal, principal

@@ -5,8 +5,6 @@
 `program:3/*` is for a faculty's coordinators: it may act for any program of faculty 3, but not for other faculties.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from es.name_validation import ID_MAX, is_filename_safe

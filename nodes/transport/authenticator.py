@@ -4,8 +4,6 @@ A connection's ZeroMQ User-Id consists of the principal and the fingerprint of i
 checked against the current allow-list, not the one in effect when the connection was made.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Mapping
 from typing import Final, NamedTuple, Protocol

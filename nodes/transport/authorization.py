@@ -5,8 +5,6 @@ authenticated the connection, never on the identity that a message claims. Subsc
 only allowed or denied a connection. Arguments named `door` hold the name of a listening socket.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from typing import Final, TypeAlias
 

@@ -8,8 +8,6 @@ share one extra owner. When there are too many connections, the owner with the m
 thousands of connections therefore loses only its own.
 """
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from collections.abc import Collection, Mapping
 from typing import Final, NamedTuple

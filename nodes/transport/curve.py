@@ -4,8 +4,6 @@ A listening socket has the authenticator check each peer's key. A connecting soc
 peer, so that no other process can impersonate it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from pathlib import Path
 from typing import Final, NamedTuple, Protocol

@@ -4,8 +4,6 @@ When a process exits, its operating system closes its connections and refuses ne
 enough, because a firewall or proxy may reset the connections of a healthy peer.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Final
 

@@ -8,12 +8,10 @@ requests, with a pause between allowances. Without the pauses, the others would 
 processors.
 """
 
-from __future__ import annotations
-
 from collections import OrderedDict, deque
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, field
-from typing import Final, Generic, NamedTuple, TypeAlias, TypeVar
+from typing import Final, NamedTuple
 
 from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import RateLimits
@@ -37,8 +35,6 @@ REFUSALS_MAX: Final = 2
 SENDERS_MAX: Final = 10_000
 """Number of tracked senders at which idle ones start to be evicted."""
 
-M = TypeVar("M")
-
 
 class ProcessingProgress(NamedTuple):
     """How many of the requests in a queued message were just processed, and whether none remain.
@@ -51,15 +47,15 @@ class ProcessingProgress(NamedTuple):
     is_finished: bool
 
 
-CarryOut: TypeAlias = Callable[[M, int, ClockReading], ProcessingProgress]
+type CarryOut[M] = Callable[[M, int, ClockReading], ProcessingProgress]
 """Callback that processes at most the given number of requests from a message."""
 
-IsVoid: TypeAlias = Callable[[M, ClockReading], bool]
+type IsVoid[M] = Callable[[M, ClockReading], bool]
 """Callback that returns whether to discard a message, for example because its sender's key was revoked."""
 
 
 @dataclass(slots=True)
-class _SenderState(Generic[M]):
+class _SenderState[M]:
     """State of one sender: its queue of (message, size) pairs and its number of unanswered requests."""
 
     rate: TokenBucket
@@ -69,7 +65,7 @@ class _SenderState(Generic[M]):
     active_until_us: int = 0
 
 
-class FairQueue(Generic[M]):
+class FairQueue[M]:
     """Per-sender request queues of one server or faculty, served round-robin.
 
     `limits` apply to each sender. A turn (event loop iteration) processes up to `turn_max` requests. A sender with more

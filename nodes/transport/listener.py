@@ -1,7 +1,5 @@
 """A listening socket that tags each received message with its connection."""
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from collections.abc import Callable, Iterator
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Track a listener's connections with libzmq's socket monitor, including those that fail before authentication."""
 
-from __future__ import annotations
-
 import errno
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable

@@ -5,8 +5,6 @@ permanently and reports nothing. This happens when data is corrupted in transit,
 the port.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import partial
 from typing import Final

@@ -1,7 +1,5 @@
 """Count refused peers and messages by listener and reason, and log them at a limited rate."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from typing import Final

@@ -1,7 +1,5 @@
 """Close and reopen all sockets of a process after a key change."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from typing import Final

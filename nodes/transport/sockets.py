@@ -13,15 +13,13 @@ TCP sockets are configured by a `SocketSecurity` before they are bound or connec
 not.
 """
 
-from __future__ import annotations
-
 import ctypes
 import os
 import struct
 import time
 from contextlib import suppress
 from itertools import count
-from typing import Any, Final, Protocol, TypeVar
+from typing import Any, Final, Protocol
 from weakref import WeakKeyDictionary
 
 import zmq
@@ -144,7 +142,6 @@ _monitors: Final = count()
 """Counter for monitor endpoint names. Names are never reused, because libzmq releases them with a delay."""
 
 Context = zmq.Context[Socket]
-AnyContext = TypeVar("AnyContext", bound="zmq.Context[Any]")
 
 
 class SocketSecurity(Protocol):
@@ -177,7 +174,7 @@ def context(principals: int = 1) -> Context:
     return configure_context(zmq.Context(io_threads=_THREADS), principals)
 
 
-def configure_context(context: AnyContext, principals: int = 1) -> AnyContext:
+def configure_context[AnyContext: zmq.Context[Any]](context: AnyContext, principals: int = 1) -> AnyContext:
     """Configure a new context of any kind with enough sockets for the given number of principals."""
     _seed_libc_random()
     context.set(zmq.MAX_SOCKETS, min(SOCKETS_MAX * principals, LIBZMQ_SOCKETS_MAX))

@@ -4,8 +4,6 @@ libzmq opens and closes connections in its own thread, so a descriptor may have 
 run. Inspecting the wrong connection is harmless, and `shut_down_connection` verifies the peer's address first.
 """
 
-from __future__ import annotations
-
 import os
 import socket as tcp
 import struct
@@ -28,7 +26,7 @@ def address_of(fd: int) -> str:
         return UNKNOWN_ADDRESS
     try:
         return _peer_address(peer)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return UNKNOWN_ADDRESS
     finally:
         peer.detach()
@@ -42,7 +40,7 @@ def local_port(fd: int) -> int | None:
         return None
     try:
         return int(peer.getsockname()[1])
-    except (OSError, ValueError, IndexError, TypeError):
+    except OSError, ValueError, IndexError, TypeError:
         return None
     finally:
         peer.detach()
@@ -71,7 +69,7 @@ def shut_down_connection(fd: int, address: str) -> bool:
                 return False
             peer.shutdown(tcp.SHUT_RDWR)
             return True
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False
 
 

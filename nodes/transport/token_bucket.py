@@ -1,7 +1,5 @@
 """Token bucket rate limiter. It reads no clock; the caller passes the time."""
 
-from __future__ import annotations
-
 _MICRO = 1_000_000
 
 

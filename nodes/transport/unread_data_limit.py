@@ -10,8 +10,6 @@ The check runs in its own thread, because libzmq processes subscriptions inside 
 call does not return while subscriptions keep arriving.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections import deque
@@ -94,7 +92,7 @@ def unread_bytes_max(socket: Socket) -> int:
 def _kernel_bytes_max() -> int:
     try:
         return int(_KERNEL_MAX.read_text().split()[2])
-    except (OSError, ValueError, IndexError):
+    except OSError, ValueError, IndexError:
         return _KERNEL_BYTES
 
 

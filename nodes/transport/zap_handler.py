@@ -4,8 +4,6 @@ All listeners of a process share the handler and the inbound traffic monitor. A 
 each with its own listeners.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from contextlib import suppress

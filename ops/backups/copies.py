@@ -1,7 +1,5 @@
 """Copy a cluster's log, checkpoints and settings into a backup, and verify the copy."""
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Sequence
 from contextlib import closing

@@ -1,7 +1,5 @@
 """Internal: give the files that root writes into a backup to the backup's owner, who must be able to update them."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager

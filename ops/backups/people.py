@@ -1,7 +1,5 @@
 """Internal: restore people from the end of a backup, so that `--at` cannot undo a removal."""
 
-from __future__ import annotations
-
 from es.machine import Event
 from projections.rooms.decisions.directory_changes import owner_removed_event
 from projections.rooms.directory import events

@@ -4,8 +4,6 @@ The backup's log has the logged grants. Its `web.json` adds the feeds and revoca
 names and principals of the tokens.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import closing
 from functools import partial

@@ -1,7 +1,5 @@
 """Set up a chat for a rooms cluster: its configuration, initial groups and demo users (guests)."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 from pathlib import Path

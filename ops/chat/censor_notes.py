@@ -1,7 +1,5 @@
 """Censors' notes, stored one per line in `notes/NAME.jsonl` in the chat's directory."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Mapping, Sequence

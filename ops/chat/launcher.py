@@ -1,11 +1,9 @@
 """Start the chat for `aulario up --chat`. It is a separate cluster, supervised by a separate `aulario up` process."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Coroutine, Mapping
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from es.errors import EsError
 from nodes.chat.rpc_client import RequestFailed
@@ -26,8 +24,6 @@ from ops.cluster.supervisor import READY_POLL_S, Supervisor
 from ops.config.application_lookup import initial_principals
 from ops.config.directory import config_path
 from ops.errors import OperationError
-
-T = TypeVar("T")
 
 
 def start_chat(cluster: RunningCluster, campus: Path, *, restart: bool) -> None:
@@ -65,7 +61,7 @@ def initialize_chat(cluster: RunningCluster, campus: Path, *, guests: bool) -> M
     return {"groups": len(initial_group_names(cluster.config)), "links": links}
 
 
-async def _await_unless_chat_exits(supervisor: Supervisor, work: Coroutine[Any, Any, T]) -> T:
+async def _await_unless_chat_exits[T](supervisor: Supervisor, work: Coroutine[Any, Any, T]) -> T:
     """Return the result of `work`, or raise OperationError with the chat's error as soon as the chat exits."""
     task = asyncio.create_task(work)
     while not task.done():

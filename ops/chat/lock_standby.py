@@ -3,8 +3,6 @@
 The standby uses no resources until then, but no messages can be sent for a few seconds during the failover.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from pathlib import Path

@@ -4,8 +4,6 @@ If there is a header row, it identifies the name, group and identifier columns. 
 name and any others are groups. A plain list with one name per line is also accepted.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Callable, Container, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Sign-in links for chat pages."""
 
-from __future__ import annotations
-
 from urllib.parse import quote
 
 from nodes.keys.principals import Principal

@@ -1,7 +1,5 @@
 """Summarize the servers' state digests for `aulario status`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

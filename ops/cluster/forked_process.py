@@ -3,8 +3,6 @@
 The child inherits the loaded modules. Importing them again would take longer than the rest of its startup.
 """
 
-from __future__ import annotations
-
 import ctypes
 import gc
 import os

@@ -1,7 +1,5 @@
 """Populate the JetStream stream that stores a cluster's log, and find a NATS server."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import shutil

@@ -3,8 +3,6 @@
 `aulario up` keeps the cluster in the foreground, and `aulario demo` runs a load on it.
 """
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence, Set
 from contextlib import contextmanager, suppress

@@ -1,7 +1,5 @@
 """Let an HTTP server listen on an address that the operator chose, in addition to 127.0.0.1."""
 
-from __future__ import annotations
-
 import os
 import socket
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Internal: the next steps after a command could not reach the primary or a faculty."""
 
-from __future__ import annotations
-
 from ops.config.cluster_options import ClusterOptions
 
 

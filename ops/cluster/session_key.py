@@ -3,8 +3,6 @@
 Its holder can sign in as anyone, so it is neither in the log nor in backups. The log has only revoked fingerprints.
 """
 
-from __future__ import annotations
-
 import secrets
 from hashlib import sha256
 from pathlib import Path

@@ -6,8 +6,6 @@
 Commands that do not serve pages import this module, so it must not depend on the web libraries.
 """
 
-from __future__ import annotations
-
 import os
 import secrets
 import time

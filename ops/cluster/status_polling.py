@@ -6,8 +6,6 @@ a process's configuration and current status. A process that does not respond ha
 process responds at its address, `"foreign"` names that process. `aulario status` adds `web_interfaces`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 

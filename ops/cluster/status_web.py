@@ -1,7 +1,5 @@
 """Collect the state of a cluster's web interfaces for `aulario status`."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial

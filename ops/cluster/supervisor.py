@@ -4,8 +4,6 @@ Each child has its own process group and exits when its parent dies. The supervi
 `restart_due_processes` regularly; neither blocks.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shlex

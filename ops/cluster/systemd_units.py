@@ -1,7 +1,5 @@
 """Generate the systemd units that `aulario join` and `aulario init` write for the processes on this machine."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

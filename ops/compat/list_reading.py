@@ -1,7 +1,5 @@
 """Internal: the names with which earlier releases read a list."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

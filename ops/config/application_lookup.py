@@ -1,7 +1,5 @@
 """Look up the details of a cluster's application (rooms or chat), importing its modules lazily."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from importlib import import_module
 from types import ModuleType

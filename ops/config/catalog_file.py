@@ -1,7 +1,5 @@
 """Load the configured room catalog that new terms start with (requirement A1), and build the state machine from it."""
 
-from __future__ import annotations
-
 import csv
 from collections.abc import Iterable, Mapping, Sequence
 from io import StringIO

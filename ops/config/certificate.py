@@ -1,7 +1,5 @@
 """Load and validate the certificate with which the web interface serves HTTPS."""
 
-from __future__ import annotations
-
 import ssl
 from datetime import datetime
 from pathlib import Path
@@ -43,7 +41,7 @@ def load_certificate(path: Path, key_path: Path, host: str | None = None) -> Cer
     except TypeError:
         remedy = "decrypt it with `openssl pkey`, because the web interface starts unattended"
         raise ConfigError("", f"the private key in {key_path} is encrypted; {remedy}") from None
-    except (ValueError, UnsupportedAlgorithm):
+    except ValueError, UnsupportedAlgorithm:
         raise ConfigError("", f"{key_path} has no private key in PEM format; give the certificate's key") from None
     if key.public_key() != leaf.public_key():
         remedy = "give the matching key, and put the server's certificate before those of its issuers"

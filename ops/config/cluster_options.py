@@ -1,7 +1,5 @@
 """Select a cluster by its directory or configuration file, and load its configuration."""
 
-from __future__ import annotations
-
 import functools
 import os
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Format `aulario` commands that users can paste into a shell."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Sequence
 from pathlib import Path

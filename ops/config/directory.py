@@ -15,8 +15,6 @@ D/run/tour.csv        a course list to try importing; exists only while `aulario
 D/run/holder.lock     locked by the running `up`
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Iterator, Mapping
@@ -129,7 +127,7 @@ def missing_cluster_error(directory: Path, remedy: str = "") -> ConfigError:
 def _path_exists(path: Path) -> bool:
     try:
         path.stat()  # since Python 3.14, `exists` also returns False if access is denied
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return False
     except OSError as error:
         raise ConfigError("", f"{path}: {error.strerror or error}") from None
@@ -331,7 +329,7 @@ def read_process_ids(directory: Path) -> Mapping[str, Any]:
     """Return the last recorded process ids by process name; empty if `up` never ran."""
     try:
         processes = json.loads((run_directory(directory) / "processes.json").read_text(encoding="utf-8"))
-    except (FileNotFoundError, ValueError):
+    except FileNotFoundError, ValueError:
         return {}
     return processes if isinstance(processes, dict) else {}
 

@@ -1,7 +1,5 @@
 """Determine which of a cluster's servers are on this machine."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from urllib.parse import urlsplit
 

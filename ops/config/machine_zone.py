@@ -1,7 +1,5 @@
 """The time zone of this machine, which a new cluster adopts."""
 
-from __future__ import annotations
-
 import os
 import time
 from typing import Final
@@ -14,7 +12,7 @@ def machine_zone() -> str | None:
     """Return the IANA name of this machine's zone, or None if it has none or uses UTC, as most servers do anywhere."""
     try:
         return None if machine_uses_utc() else ZoneInfo(machine_zone_name()).key
-    except (ValueError, OSError, ZoneInfoNotFoundError):
+    except ValueError, OSError, ZoneInfoNotFoundError:
         return None
 
 

@@ -1,7 +1,5 @@
 """The machines of a cluster. A machine is one host of the ZeroMQ endpoints in the configuration."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from ipaddress import ip_address

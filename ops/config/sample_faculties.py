@@ -1,7 +1,5 @@
 """The sample faculties of a new cluster: ten with five programs each, named in `data/programs.csv`."""
 
-from __future__ import annotations
-
 import csv
 from collections.abc import Mapping
 from functools import cache

@@ -3,8 +3,6 @@
 The file is compared with its own earlier state, because command-line options make a process's settings differ from it.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Callable

@@ -3,8 +3,6 @@
 It is the zone in the log, or else the configured `time_zone`, or else this machine's. JSON and CSV always use UTC.
 """
 
-from __future__ import annotations
-
 import time
 from datetime import UTC, date, datetime, timedelta
 from zoneinfo import ZoneInfo

@@ -1,7 +1,5 @@
 """The address of the web interface on this machine."""
 
-from __future__ import annotations
-
 from nodes.config.cluster import ClusterConfig
 from nodes.config.web_interfaces import WebInterfaceConfig, web_interface
 

@@ -1,7 +1,5 @@
 """The result of a series of test runs, and its command-line output."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass
 from typing import Any

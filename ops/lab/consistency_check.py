@@ -1,7 +1,5 @@
 """Compare the results that clients received with the servers' logs, once the cluster is quiescent."""
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence

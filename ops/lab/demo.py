@@ -1,7 +1,5 @@
 """`aulario demo`: run a sample load on a new cluster and kill its primary halfway, or run a narrated scenario."""
 
-from __future__ import annotations
-
 import random
 import secrets
 import shlex

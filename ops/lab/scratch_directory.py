@@ -1,7 +1,5 @@
 """Temporary directories and free port ranges for throwaway clusters on this host."""
 
-from __future__ import annotations
-
 import errno
 import os
 import secrets

@@ -3,8 +3,6 @@
 In a terminal, long lines are broken to fit. In a pipe or file they stay whole, because scripts read them.
 """
 
-from __future__ import annotations
-
 import re
 import select
 import sys

@@ -4,8 +4,6 @@ Changes of primary, changes of the in-sync set and alerts are committed events, 
 Only an outage is inferred from the servers' responses, because nothing can be logged while it lasts.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple

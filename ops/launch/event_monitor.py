@@ -1,7 +1,5 @@
 """Poll a cluster's servers and print its events on the console of `aulario up`."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Request the `/status` of a server repeatedly, without blocking the caller or starting a thread."""
 
-from __future__ import annotations
-
 import math
 from socket import create_connection, socket
 from typing import Final

@@ -1,7 +1,5 @@
 """`aulario up`: run a whole cluster, or the processes of a joined machine, in the foreground."""
 
-from __future__ import annotations
-
 import os
 import sys
 import time

@@ -1,7 +1,5 @@
 """`aulario upgrade finish`: activate the features that older releases cannot read."""
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Iterator, Sequence

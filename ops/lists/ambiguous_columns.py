@@ -1,7 +1,5 @@
 """Resolve the columns of a request file whose meaning depends on their cells, their neighbors or the options."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Final

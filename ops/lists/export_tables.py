@@ -1,7 +1,5 @@
 """Internal: prepare one of Aulario's own exports for being read as a list."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from dataclasses import replace

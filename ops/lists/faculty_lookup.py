@@ -1,7 +1,5 @@
 """Resolve faculties in import files by id or by name, with or without a prefix such as *Facultad de*."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Mapping, Sequence
 from difflib import SequenceMatcher

@@ -1,7 +1,5 @@
 """The choices and facts with which a list of requests is read."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import date

@@ -1,7 +1,5 @@
 """Advise on a list that was refused or read in part: which roles its columns lack, and whether other sheets help."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Turn parsed rows into requests, adding what their extra columns say."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import lru_cache
 from itertools import chain

@@ -1,7 +1,5 @@
 """The requests that were read from a file, and the choices that change them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 A file of sections differs in that its rows have meeting times.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from functools import cache, lru_cache, partial, reduce

@@ -1,7 +1,5 @@
 """Find the table of a list of requests, decide what its columns mean, and select its rows."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

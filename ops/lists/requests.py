@@ -1,7 +1,5 @@
 """Read a list of requests: decode the file, find its table, read its sections, and build a request for each."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace

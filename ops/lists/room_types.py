@@ -1,7 +1,5 @@
 """Classify room types from an import file: "Sala de cómputo" is a lab, and "Oficina" is excluded."""
 
-from __future__ import annotations
-
 import re
 from difflib import get_close_matches
 from typing import Final

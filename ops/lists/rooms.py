@@ -1,7 +1,5 @@
 """Import a room catalog from a file."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Check the logs for allocation and replication errors, independently of the code that wrote them."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import chain

@@ -15,8 +15,6 @@
 A backup contains no secret keys.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from pathlib import Path
@@ -60,7 +58,7 @@ def read_completion_marker(backup: Path) -> BackupCompletionMarker:
     """Read a backup's completion marker. Raise OperationError if no backup to this directory has finished."""
     try:
         return BackupCompletionMarker(**json.loads((backup / COMPLETE).read_text(encoding="utf-8")))
-    except (FileNotFoundError, ValueError, TypeError):
+    except FileNotFoundError, ValueError, TypeError:
         raise OperationError(f"{backup} has no complete backup; run aulario backup again", REFUSED) from None
 
 
@@ -70,7 +68,7 @@ def read_backup_time(data_dir: Path) -> int | None:
         return None
     try:
         return int((backup / TIME).read_bytes())
-    except (FileNotFoundError, ValueError):
+    except FileNotFoundError, ValueError:
         return None
 
 

@@ -1,7 +1,5 @@
 """Collect the signed checkpoints for a log: its own, those stored on peer nodes, and those that a user saved."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path

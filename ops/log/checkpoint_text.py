@@ -4,8 +4,6 @@
 is, but a signature that does not match it is forged.
 """
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any, Final, NamedTuple
@@ -68,5 +66,5 @@ def _parse_checkpoint_line(path: Path, number: int, line: str) -> SavedCheckpoin
         signed_checkpoint = decode(encode(SignedCheckpoint(checkpoint, bytes.fromhex(signature))))
         key = json_object.get("key")
         return SavedCheckpoint(signed_checkpoint, None if key is None else bytes.fromhex(key))
-    except (ValueError, TypeError, KeyError, AttributeError, OverflowError, RecursionError, RemoteProtocolError):
+    except ValueError, TypeError, KeyError, AttributeError, OverflowError, RecursionError, RemoteProtocolError:
         raise OperationError(f"{path}: line {number}: not a checkpoint from `aulario log checkpoint`", USAGE) from None

@@ -1,7 +1,5 @@
 """Run a function in a child process that sends messages to its parent."""
 
-from __future__ import annotations
-
 import gc
 import os
 import pickle

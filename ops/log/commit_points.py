@@ -4,8 +4,6 @@ A server replies first, and stores its commit point only with its next write or 
 therefore miss confirmed events.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Copy committed events from one log to another."""
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Iterator
 from contextlib import closing

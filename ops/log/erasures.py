@@ -1,7 +1,5 @@
 """Name an erasure as the reason why a log differs from earlier evidence."""
 
-from __future__ import annotations
-
 from es.log.lmdb_log import LmdbLog
 from projections.rooms.directory.erasure import ORDER_MARKER, find_erasure_orders
 

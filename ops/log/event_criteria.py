@@ -1,7 +1,5 @@
 """Internal: the criteria that select events, and the options that set them in `log tail` and `log export`."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import Final, NamedTuple
 

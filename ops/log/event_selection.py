@@ -1,7 +1,5 @@
 """Internal: apply `EventCriteria` to a history, for the log page, `log tail`, `log export` and `replay`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Follow a server's log as it grows, even when it is replaced because the server was rebuilt."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -144,6 +142,6 @@ def _log_file_id_and_mtime(data_dir: Path) -> tuple[tuple[int, int] | None, int]
     """Return the log file's (device, inode) and modification time in ns, or (None, 0) if it is missing."""
     try:
         status = (data_dir / DATA_FILE).stat()
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return None, 0
     return (status.st_dev, status.st_ino), status.st_mtime_ns

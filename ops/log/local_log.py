@@ -1,14 +1,12 @@
 """Internal: choose a log on this machine, read it in a child process, and return its request history."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import closing, contextmanager, nullcontext, suppress
 from functools import partial
 from itertools import chain
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from es.errors import EsError, LogError
 from es.log.lmdb_log import DATA_FILE, decode_stored_batches
@@ -30,7 +28,6 @@ if TYPE_CHECKING:
     from nodes.rooms.wire.messages import Receipt
     from projections.rooms.history.store import RequestHistory
 
-_Result = TypeVar("_Result")
 _ChooseLog = Callable[[ClusterConfig, Sequence[Path]], LogSource]
 
 
@@ -76,14 +73,14 @@ class LocalLog:
         """Return the last history without reading, unless its file has changed, as by a restore or an erasure."""
         return self._history if self._file_version == _file_version(self._file_version[0]) else None
 
-    def query_state(self, read: Callable[[Fold], Iterable[_Result]]) -> Iterator[_Result]:
+    def query_state[Result](self, read: Callable[[Fold], Iterable[Result]]) -> Iterator[Result]:
         """Yield from `read(state)` in a child process, which has its own copy of the state. Raise LogOutdated."""
         from es.replication.fold import Fold  # slow to import
         from ops.config.catalog_file import create_configured_machine
 
         state = Fold([create_configured_machine(self._load_config())])
 
-        def replay_and_read() -> Iterator[_Result]:
+        def replay_and_read() -> Iterator[Result]:
             with freezing_new_objects():  # the state lives as long as the child
                 reader.replay_committed_events(source.data_dir, state, source.replicated_seq)
             yield from read(state)

@@ -1,7 +1,5 @@
 """Warn when a command is asked about a time that its log does not cover."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from pathlib import Path

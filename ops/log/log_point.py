@@ -1,7 +1,5 @@
 """A point in the log as users name it in `--at` and `--since`: a sequence number or a time."""
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_left
 from datetime import UTC, datetime, timedelta

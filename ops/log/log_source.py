@@ -1,7 +1,5 @@
 """Internal: choose the longest of a cluster's logs on this machine, and find out whether it is current."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from pathlib import Path

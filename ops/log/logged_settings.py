@@ -1,7 +1,5 @@
 """Read from a log the settings that take precedence over `aulario.toml`."""
 
-from __future__ import annotations
-
 from nodes.config.cluster import LoggedSettings
 from projections.rooms.history.store import RequestHistory
 

@@ -1,7 +1,5 @@
 """Find the time zone in a log without replaying it, for commands that need the zone before they read the log."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial

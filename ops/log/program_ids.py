@@ -1,7 +1,5 @@
 """Rebuild the faculties' program ids from a log, for a faculty whose machine was lost."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import TypeAlias
 

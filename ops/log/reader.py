@@ -4,13 +4,11 @@ A damaged log can kill its reader, so commands and pages call these functions in
 (`ops.log.subprocess_reader`).
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
-from typing import Final, TypeVar
+from typing import Final
 
 from es.codec import Batch
 from es.errors import LogDamaged, LogMissing
@@ -28,8 +26,6 @@ from ops.log.log_point import LogPoint
 
 CHUNK_EVENTS: Final = 1_000
 """A replay is faster if each model applies this many events in turn, because it stays in the processor's caches."""
-
-_Projection = TypeVar("_Projection", bound=Projection)
 
 
 def resolve_log_directory(path: Path) -> Path:
@@ -89,9 +85,9 @@ def open_log_readonly(path: Path) -> Iterator[LmdbLog]:
         log.close()
 
 
-def replay_committed_events(
-    data_dir: Path, projection: _Projection, held: int = 0, at: LogPoint | None = None
-) -> _Projection:
+def replay_committed_events[ProjectionT: Projection](
+    data_dir: Path, projection: ProjectionT, held: int = 0, at: LogPoint | None = None
+) -> ProjectionT:
     """Replay a log into an empty read model (projection) up to the event chosen by `last_seq_to_read`, and return it.
 
     Start from the server's snapshot unless it is newer than that. Signatures are not checked.

@@ -1,7 +1,5 @@
 """Compare a local log with the signed checkpoints that servers on other machines have sent to its server."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Parse the saved `-o json` output of `aulario request`, `release` and `term close`, for the audit."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
@@ -109,7 +107,7 @@ def read_saved_results(path: Path) -> SavedResults:
         except _MissingFacultyId:
             problem = "this result lacks faculty_id: add the id of the faculty that returned it to the line"
             raise OperationError(f"{path}, line {number}: {problem}", USAGE) from None
-        except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
+        except ValueError, KeyError, TypeError, AttributeError, RecursionError:
             problem = "not a result of aulario request, release or term close -o json"
             raise OperationError(f"{path}, line {number}: {problem}", USAGE) from None
         observations.append(answer)

@@ -4,15 +4,13 @@ LMDB memory-maps its file, so a truncated or damaged file can kill the reading p
 dies, and the parent reports a damaged log.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 from collections.abc import Callable, Generator, Iterator
 from functools import partial
 from pathlib import Path
 from traceback import format_exception
-from typing import Any, Final, Generic, TypeVar
+from typing import Any, Final
 
 from es.errors import LogDamaged
 from es.log.lmdb_log import has_log
@@ -25,8 +23,6 @@ CORRUPTION_SIGNALS: Final = (signal.SIGBUS, signal.SIGABRT, signal.SIGSEGV)
 TERMINATION_SIGNALS: Final = (signal.SIGINT, signal.SIGTERM)
 
 _ITEM, _ERROR, _END = range(3)
-_Item = TypeVar("_Item")
-_Result = TypeVar("_Result")
 
 
 class SubprocessKilled(ChildTerminated):
@@ -41,7 +37,7 @@ class SubprocessKilled(ChildTerminated):
         return type(self), (self.path, self.exit_code)  # a child passes on the error if its own child is killed
 
 
-class SubprocessIterator(Generic[_Item]):
+class SubprocessIterator[Item]:
     """Iterate over the items that `read()` yields in a child process, re-raising its exceptions.
 
     If reading the log kills the child, raise LogDamaged naming `path`, the log's data directory or its cluster's
@@ -53,17 +49,17 @@ class SubprocessIterator(Generic[_Item]):
     """
 
     def __init__(
-        self, path: Path, read: Callable[[], Iterator[_Item]], *, afresh: bool = False, detached: bool = False
+        self, path: Path, read: Callable[[], Iterator[Item]], *, afresh: bool = False, detached: bool = False
     ) -> None:
         self._log_path = path
         start = SpawnedChild if afresh else partial(ForkedChild, detached=detached)
         with defer_interrupts():  # defer interrupts: a child interrupted during startup prints a traceback
             self._child: SpawnedChild | ForkedChild = start(partial(_send_items, os.getpid(), read))
 
-    def __iter__(self) -> Iterator[_Item]:
+    def __iter__(self) -> Iterator[Item]:
         return self
 
-    def __next__(self) -> _Item:
+    def __next__(self) -> Item:
         try:
             kind, payload = self._child.receive()
         except EOFError:
@@ -88,7 +84,7 @@ class SubprocessIterator(Generic[_Item]):
         return SubprocessKilled(self._log_path, code if code >= 0 else 128 - code)
 
 
-def iterate_in_child_process(path: Path, read: Callable[[], Iterator[_Item]]) -> Generator[_Item, None, None]:
+def iterate_in_child_process[Item](path: Path, read: Callable[[], Iterator[Item]]) -> Generator[Item]:
     """Yield the items that `read()` yields in a child process (see `SubprocessIterator`).
 
     SIGINT and SIGTERM end both processes with status 130, even if a shell started the command in the background.
@@ -103,7 +99,7 @@ def iterate_in_child_process(path: Path, read: Callable[[], Iterator[_Item]]) ->
         child.close()
 
 
-def call_in_child_process(path: Path, read: Callable[[], _Result]) -> _Result:
+def call_in_child_process[Result](path: Path, read: Callable[[], Result]) -> Result:
     """Call `read()` in a child process and return its result. Errors are handled as in `iterate_in_child_process`."""
     [result] = iterate_in_child_process(path, lambda: iter((read(),)))
     return result

@@ -1,7 +1,5 @@
 """Stream a server's newly committed batches from a child process to the web interface."""
 
-from __future__ import annotations
-
 import select
 import time
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ The hash chain detects corruption. Signed checkpoints stored elsewhere also dete
 truncated, or replaced with an older copy.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The days to which a user limits a booking or a change."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import date
 

@@ -1,7 +1,5 @@
 """The errors of the use cases."""
 
-from __future__ import annotations
-
 from collections import UserDict
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Export meetings and utilization as table rows."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """The types that the inputs and results of several use cases share. The HTTP API sends them as JSON."""
 
-from __future__ import annotations
-
 from typing import Annotated, Final
 
 import msgspec

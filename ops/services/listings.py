@@ -1,7 +1,5 @@
 """Select a listing's term, day and allocations."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from datetime import date
 from itertools import chain

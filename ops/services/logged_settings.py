@@ -1,7 +1,5 @@
 """Read the settings that the log records: the format level, current term, time zone, faculties and rules."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Warn of addresses outside the university's domains. They are usually mistyped, but a guest may have one."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from nodes.config.cluster import ClusterConfig

@@ -1,7 +1,5 @@
 """Use cases that give people roles, remove them and clear their bindings. Only operators may use them."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 
 from nodes.rooms import principals

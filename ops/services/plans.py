@@ -1,10 +1,8 @@
 """The arguments and results of every use case: the history, the actor, and a plan with its notes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Generic, NamedTuple, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from nodes.rooms import principals
 from nodes.rooms.principals import Principal
@@ -14,7 +12,6 @@ from ops.text.translations import Translations, get_translations
 if TYPE_CHECKING:
     from projections.rooms.history.store import RequestHistory
 
-Command = TypeVar("Command", covariant=True)
 
 ReadHistory: TypeAlias = Callable[[], "RequestHistory"]
 """Return the history to a use case that needs it only sometimes, and so can work on a machine without a log."""
@@ -73,7 +70,7 @@ class Note(NamedTuple):
 
 
 @dataclass(frozen=True)
-class CommandPlan(Generic[Command]):
+class CommandPlan[Command]:
     """The command that a use case has built, and the role in which to send it.
 
     A retry may be invalid only because its first attempt took effect. Its plan then has the `problem`, and an empty

@@ -1,7 +1,5 @@
 """Build messages for the servers and interpret their answers, for commands, pages and the HTTP API alike."""
 
-from __future__ import annotations
-
 from uuid import uuid4
 
 from nodes.config.cluster import ClusterConfig

@@ -1,7 +1,5 @@
 """The filters, rows and notes of a weekly timetable, for tables, pages and the API."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from datetime import date

@@ -1,7 +1,5 @@
 """Name the person, token or key behind an event."""
 
-from __future__ import annotations
-
 from ops.text.translations import Translations
 from projections.rooms.domain.attribution import CONSOLE
 from projections.rooms.history.store import RequestHistory

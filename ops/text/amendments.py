@@ -1,7 +1,5 @@
 """Describe changed enrollments, details and meetings in the user's language."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import date, timedelta

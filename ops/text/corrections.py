@@ -1,7 +1,5 @@
 """Describe the state of a section, and the closures of a correction, in the user's language."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from ops.text.dates import requested_times_in_words

@@ -1,7 +1,5 @@
 """Format dates, and the times of placements and closures, in the user's language."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from datetime import date

@@ -1,7 +1,5 @@
 """Translate the notes and errors that were found in an imported file."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Describe the effect of an operation on a booking in the user's language."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final

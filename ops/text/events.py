@@ -1,7 +1,5 @@
 """Internal: describe log events, for the log page and the readable rows of `log tail` and `log export`."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final, NamedTuple, TypeAlias

@@ -1,7 +1,5 @@
 """Format and order names, counts and times for people."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import TYPE_CHECKING

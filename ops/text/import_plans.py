@@ -1,7 +1,5 @@
 """Describe the plan of an import, for terminals and pages."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 

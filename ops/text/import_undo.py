@@ -1,7 +1,5 @@
 """Describe the undo of an import."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from ops.text.effects import altered_past_in_words, meeting_days_in_words

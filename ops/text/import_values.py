@@ -1,7 +1,5 @@
 """Internal: describe a list's values and problems in a few lines, for terminals and pages."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final

@@ -1,7 +1,5 @@
 """Describe who teaches which meetings."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from ops.text.amendments import summarize_meetings

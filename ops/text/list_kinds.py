@@ -1,7 +1,5 @@
 """Internal: describe what an import leaves alone, or puts at risk, because a faculty may send two lists."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Format meeting times in the user's language, for web pages and the terminal."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Sequence
 from typing import Final

@@ -1,7 +1,5 @@
 """The names of the output formats, and the encoding of values as CSV and JSON."""
 
-from __future__ import annotations
-
 import codecs
 import csv
 import json

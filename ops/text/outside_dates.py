@@ -1,7 +1,5 @@
 """Internal: describe the rows of a list whose dates lie outside the term."""
 
-from __future__ import annotations
-
 from ops.lists.courses.rows_outside_term import RowsOutsideTerm
 from ops.text.dates import date_with_year_in_words
 from ops.text.translations import Translations

@@ -1,7 +1,5 @@
 """Internal: the translations of pages, mail and the chat, which word their sentences without a year's name."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from functools import cache

@@ -1,7 +1,5 @@
 """Describe a request's rooms and their dates, its corrections, and closures, in the user's language."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 

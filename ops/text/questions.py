@@ -1,7 +1,5 @@
 """Internal: describe a change of the question that an import left with a booking."""
 
-from __future__ import annotations
-
 from ops.text.translations import Translations
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.questions import USE_LIST, Question

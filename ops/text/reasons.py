@@ -1,7 +1,5 @@
 """The reasons for releases and moves that Aulario itself writes to the log, and their translation."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from ops.text.translations import Translations

@@ -4,8 +4,6 @@ A reason is translated from the code and values of its `DetailedReason`. Older s
 faculties do not forward them; in that case they are recovered from the English text.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Describe a request and the reason for its result, for terminals and pages."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Internal: name the roles of a person or link."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Abbreviate lists of room ids with ranges."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Describe how a row of an import differs from its booking, and why it does not get what it asks for."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
 

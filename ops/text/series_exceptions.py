@@ -1,7 +1,5 @@
 """Describe what new weekly hours did to a booking's cancelled and moved meetings."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Describe the rooms that a request could not get and what would help, for terminals and pages."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, NamedTuple

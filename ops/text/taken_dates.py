@@ -1,7 +1,5 @@
 """Describe the dates on which a class does not have its usual room."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from datetime import date

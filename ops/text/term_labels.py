@@ -1,7 +1,5 @@
 """Internal: the name under which pages show a term."""
 
-from __future__ import annotations
-
 from ops.text.translations import Translations
 from projections.rooms.domain.years import first_day_in_name, last_day_of_year
 

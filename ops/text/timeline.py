@@ -1,7 +1,5 @@
 """Describe the steps of a booking's timeline, for `replay --since`, `log tail`, `explain` and the pages."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Describe a day of the term and its pending decisions in the user's language."""
 
-from __future__ import annotations
-
 from datetime import date
 
 from ops.text.dates import date_in_words, date_with_year_in_words, dates_in_words, meetings_in_words

@@ -4,8 +4,6 @@ A text may contain {placeholders} and *emphasis*. A text that depends on the `co
 forms: `one`, `other` and optionally `none`.
 """
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Internal: say why a booking did not get a room, for `explain --why-not` and the booking's page."""
 
-from __future__ import annotations
-
 from ops.text.actors import person_in_words, role_in_words
 from ops.text.dates import requested_times_in_words
 from ops.text.reasons import translated_reason

@@ -1,7 +1,5 @@
 """XLSX output. Text is never interpreted as a formula or number; times become dates in the display zone."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import datetime
 from io import BytesIO

@@ -1,7 +1,5 @@
 """Conditional GET requests (`If-None-Match`)."""
 
-from __future__ import annotations
-
 from starlette.requests import Request
 
 

@@ -4,8 +4,6 @@ uvicorn has no deadline for a request, and sees a TLS connection only after its 
 new visitors instead of closing idle connections.
 """
 
-from __future__ import annotations
-
 import asyncio
 import fcntl
 import resource
@@ -132,7 +130,7 @@ class HttpConnectionLimiter:
         for _ in range(_ACCEPTS_PER_TURN):
             try:
                 accepted, _address = listener.accept()
-            except (BlockingIOError, ConnectionError):
+            except BlockingIOError, ConnectionError:
                 return
             except OSError:  # out of files or memory, so trying again at once would spin
                 self._loop.remove_reader(listener)

@@ -5,8 +5,6 @@ instead compete for the interpreter lock, and see the model change under it. Wha
 threads may have held locks during the fork, so a child must not log or use ZeroMQ, LMDB or the event loop.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import pickle
@@ -14,7 +12,7 @@ import signal
 from collections.abc import AsyncIterator, Callable
 from contextlib import ExitStack
 from traceback import format_exc
-from typing import IO, Any, Final, NoReturn, TypeVar
+from typing import IO, Any, Final, NoReturn
 
 from starlette.concurrency import run_in_threadpool
 from starlette.exceptions import HTTPException
@@ -29,7 +27,6 @@ TIME_LIMIT_S: Final = 300.0
 _CHUNK_BYTES: Final = 1 << 20
 
 _RESULT, _HTTP_ERROR, _FAILURE = range(3)
-_Result = TypeVar("_Result")
 _Job = Callable[[], tuple[Any, bytes | memoryview]]
 """A function that returns a picklable value and a body, which is passed on without pickling."""
 
@@ -50,9 +47,9 @@ class ForkedWorkerPool:
         self._worker_slots = asyncio.Semaphore(RUNNING_MAX)
         self._pending_count = 0
 
-    async def call(self, function: Callable[[], _Result]) -> _Result:
+    async def call[Result](self, function: Callable[[], Result]) -> Result:
         """Return the result of `function`, which must be picklable."""
-        result: _Result
+        result: Result
         result, body = await self._run_when_slot_free(lambda: (function(), b""))
         body.close()
         return result

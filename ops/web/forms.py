@@ -1,7 +1,5 @@
 """Parse HTML form submissions, refusing oversized ones while they arrive."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from starlette.datastructures import FormData

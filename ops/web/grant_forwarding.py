@@ -1,7 +1,5 @@
 """Send this machine's unlogged grants and revocations to the primary in the background."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from typing import Final

@@ -1,7 +1,5 @@
 """The web interface's HTTPS listener and its certificate."""
 
-from __future__ import annotations
-
 import socket
 import ssl
 import threading

@@ -8,8 +8,6 @@ themselves by language and URL, and `turn` is the group that may refetch now. Th
 viewers of one page still arrive together and share a rendering.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import secrets
@@ -116,7 +114,7 @@ class LiveUpdateHub:
         self._is_closed = True
         self._frame_emitted.set()
 
-    async def frames_after(self, cursor: str) -> AsyncGenerator[str, None]:
+    async def frames_after(self, cursor: str) -> AsyncGenerator[str]:
         """Yield the frames after cursor `cursor` as they are emitted, until the hub is closed. Raises UpdatesMissed."""
         run_id, _, number = cursor.partition("-")
         if run_id != self._run_id or not number.isdecimal() or int(number) > self._next_frame_number:

@@ -6,8 +6,6 @@
 The processes keep listening on 127.0.0.1, and each remains a separate target with its own `up` series.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from contextlib import closing, suppress

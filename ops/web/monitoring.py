@@ -1,7 +1,5 @@
 """A web interface's status, readiness and metrics, which it serves like every other process of a cluster."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """The web server process."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import logging

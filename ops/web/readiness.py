@@ -11,8 +11,6 @@ that served a browser's previous page. So each page leaves its log position in a
 that position. Otherwise a booking could vanish between its form and the redirect to its page.
 """
 
-from __future__ import annotations
-
 import asyncio
 from email.utils import formatdate
 from typing import Final

@@ -1,7 +1,5 @@
 """The route table of requesters, which replaces the site's. Some of their pages have the paths of staff pages."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NoReturn
 

@@ -1,7 +1,5 @@
 """Internal: time HTTP responses by route pattern, and those to writes separately."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextvars import ContextVar

@@ -1,7 +1,5 @@
 """Internal: routes that declare who may use them. The site refuses to start with any other kind of route."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from enum import Enum, auto
 from typing import Any

@@ -1,7 +1,5 @@
 """Security middleware: host name and cross-site request checks, security headers and size limits."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Callable, Iterable

@@ -1,7 +1,5 @@
 """Build the ASGI application from each application's pages (a `WebApp`), and render templates."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence

@@ -1,7 +1,5 @@
 """Read a request's user, language and cookies. ops.web.authentication identifies the user."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 from urllib.parse import quote

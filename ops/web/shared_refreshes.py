@@ -5,8 +5,6 @@ shared page is rendered from its `_RenderingKey` alone: the application sees nei
 cookies, so the result cannot contain either.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from typing import Final, NamedTuple

@@ -4,8 +4,6 @@ The files are executable code. They are loaded only if they and their folder bel
 other user can write them. After any error, the template is compiled as if there were no cache.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import stat

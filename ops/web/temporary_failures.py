@@ -3,8 +3,6 @@
 Neither is the request's fault. After a 503, a client sends the request again, and a proxy tries another machine.
 """
 
-from __future__ import annotations
-
 import errno
 import logging
 from asyncio import CancelledError

@@ -3,8 +3,6 @@
 The checker is deliberately independent of `group_membership`, so that it does not share that module's bugs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from es.codec import Batch

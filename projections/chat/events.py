@@ -3,8 +3,6 @@
 The log holds only long-lived state; chat messages and connections are not recorded in it.
 """
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple, TypeAlias
 
 from es.machine import Event, UnknownEvent

@@ -4,8 +4,6 @@ Every user belongs to at least one group. Requests are idempotent: one that woul
 no event.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Any, Final, NamedTuple, TypeAlias
 

@@ -80,7 +80,7 @@ class DetailedReason(str):
     values: ReasonValues
 
     @classmethod
-    def of(cls, text: str, code: str, values: ReasonValues) -> "DetailedReason":
+    def of(cls, text: str, code: str, values: ReasonValues) -> DetailedReason:
         """Attach a code and values to `text`."""
         reason = cls(text)
         reason.code = str(code)
@@ -141,7 +141,7 @@ class Reserve(NamedTuple):
     elsewhere: tuple[Substitute, ...] = ()
     local_id: bool = False
 
-    def is_same_request(self, other: "Reserve | None") -> bool:
+    def is_same_request(self, other: Reserve | None) -> bool:
         """Return whether `other` is the same request, ignoring the options and what `Requirements.identity` omits."""
         if other is None or not self.differs_only_in_requirements(other):
             return False
@@ -149,7 +149,7 @@ class Reserve(NamedTuple):
             self.fit or ANY
         ) == _requirements_identity_as_sent(other.fit or ANY)
 
-    def differs_only_in_requirements(self, other: "Reserve") -> bool:
+    def differs_only_in_requirements(self, other: Reserve) -> bool:
         """Return whether `other` asks for the same numbers of rooms, for the same program and term."""
         return _identifying_fields(self) == _identifying_fields(other)
 
@@ -291,7 +291,7 @@ class PlacementChange(NamedTuple):
     hours: Hours = ()
     weeks: Weeks = 0
 
-    def as_simple_change(self) -> "Change | PlacementChange":
+    def as_simple_change(self) -> Change | PlacementChange:
         """Return the equivalent `Change` if there is one."""
         is_simple = self.room and not self.hours and not self.weeks
         return Change(self.faculty_id, self.transaction_id, self.room, self.to) if is_simple else self

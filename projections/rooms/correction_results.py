@@ -1,7 +1,5 @@
 """Compute the placements and closures that result from a `Corrected` event, for the write side and the read side."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import NamedTuple, TypeAlias
 

@@ -3,8 +3,6 @@
 Only this module knows that a stored version also says whether the body ends with an attribution or a stamp.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from functools import lru_cache
 from typing import Any, Final, NamedTuple

@@ -1,7 +1,5 @@
 """The state machine of the rooms application: it decides commands and applies events on each replica."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from copy import copy
 from dataclasses import replace

@@ -4,8 +4,6 @@ Every field that can hold text is declared in FIELDS, and a test fails for one t
 uses this module. Auditors keep event digests for years, so a released field must stay personal or not personal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from enum import Enum
 from functools import cache

@@ -1,7 +1,5 @@
 """Rebuild the state and the request history from the first event, checking every event on the way (requirement A17)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Sequence
 from hashlib import sha256
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Acceptance cases CP1 to CP4 (basic request, concurrency, exact fit, shortage), with both messaging patterns."""
 
-from __future__ import annotations
-
 import itertools
 import signal
 import subprocess

@@ -4,8 +4,6 @@ U are users, C censors, A advertisers, G is the manager, SA the storage. OP1 is 
 OP5 stop following, OP6 advertise. There are Ng groups, Nu users, Nc censors and Na advertisers.
 """
 
-from __future__ import annotations
-
 import asyncio
 import signal
 from collections.abc import Awaitable, Iterator, Mapping

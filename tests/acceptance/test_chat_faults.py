@@ -1,7 +1,5 @@
 """The messenger's behavior when its processes are killed or frozen while users send messages."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import signal

@@ -1,7 +1,5 @@
 """The messenger with several devices per user, accented names and broken connections."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

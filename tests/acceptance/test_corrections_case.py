@@ -1,7 +1,5 @@
 """A registrar corrects allocations from the command line, on a running cluster."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

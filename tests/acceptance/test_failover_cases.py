@@ -1,7 +1,5 @@
 """Acceptance cases CP5 and CP8: the primary dies right after a request was sent, or with many requests in flight."""
 
-from __future__ import annotations
-
 import itertools
 import json
 import signal

@@ -1,7 +1,5 @@
 """Room lists and request lists imported from the command line, on a running cluster."""
 
-from __future__ import annotations
-
 import json
 import signal
 from pathlib import Path

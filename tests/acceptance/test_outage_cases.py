@@ -1,7 +1,5 @@
 """Acceptance case CP10: a program gets exactly one result although its faculty loses contact with the servers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import ExitStack
 from dataclasses import replace

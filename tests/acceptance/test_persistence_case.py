@@ -1,7 +1,5 @@
 """Acceptance case CP6: after a restart, the log has a complete, traceable history of requests and allocations."""
 
-from __future__ import annotations
-
 from collections import Counter
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Confirmation prompts of `aulario request` and `aulario term`, on a running cluster."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

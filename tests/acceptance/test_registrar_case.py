@@ -1,7 +1,5 @@
 """Release, term close and `aulario allocations` from the command line, across failovers (A10, A12, A17)."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Replacing the sample rooms by a command. Only a cluster without other rooms can book them."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

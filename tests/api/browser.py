@@ -1,7 +1,5 @@
 """A signed-in client for a running cluster's pages. Like a browser without JavaScript, it follows links and forms."""
 
-from __future__ import annotations
-
 import re
 from html import unescape
 from urllib.parse import urlencode

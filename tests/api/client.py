@@ -1,7 +1,5 @@
 """An HTTP client for a running cluster's API."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping
 from contextlib import closing, contextmanager

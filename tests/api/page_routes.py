@@ -1,7 +1,5 @@
 """The routes of a cluster's pages, so that tests cover those that are added later."""
 
-from __future__ import annotations
-
 import re
 from itertools import product
 

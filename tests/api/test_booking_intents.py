@@ -3,8 +3,6 @@
 The course meets on Tuesdays from 9 to 10, and on Thursdays from 12 to 13 and from 15 to 16. It is Tuesday afternoon.
 """
 
-from __future__ import annotations
-
 import shlex
 from typing import NamedTuple
 from urllib.parse import urlencode

@@ -1,7 +1,5 @@
 """A requester's token asks for a room, and a coordinator's answers."""
 
-from __future__ import annotations
-
 from itertools import count
 from uuid import uuid4
 

@@ -1,7 +1,5 @@
 """A small term and an API client with write access, for testing the routes that change data."""
 
-from __future__ import annotations
-
 from uuid import uuid4
 
 import pytest

@@ -1,7 +1,5 @@
 """The cluster that benchmarks run against, and the client processes that load it."""
 
-from __future__ import annotations
-
 import csv
 import json
 import os

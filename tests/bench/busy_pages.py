@@ -11,8 +11,6 @@ With 30 000 sections, the slowest everyday page takes 0.2 s during an export. Wh
 pages are open, a page shows a change after about 2 s.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -4,8 +4,6 @@ The cluster has three servers, `min_copies = 3` and the default timing, so that 
 asking to take over while the primary is busy (R21). Exit status 1 if the primary changes.
 """
 
-from __future__ import annotations
-
 import subprocess
 import time
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Run a benchmark against this source tree and another one, such as an earlier release, in alternating rounds."""
 
-from __future__ import annotations
-
 import os
 import platform
 import subprocess

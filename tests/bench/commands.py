@@ -1,7 +1,5 @@
 """`python -m tests.bench.commands`: the time of everyday commands and of `aulario up`, and its load when idle."""
 
-from __future__ import annotations
-
 import json
 import resource
 import subprocess

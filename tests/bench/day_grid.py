@@ -7,8 +7,6 @@ Results with Aulario 0.10.0 on two shared cores of a 2.6 GHz AMD EPYC:
 With 2 000 rooms and 30 000 sections, a search in the day grid takes 0.1 to 0.2 s.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -4,8 +4,6 @@ Each year has two terms and, if the checkout knows them, a year with single book
 and it is October of the tenth. With `--against`, both servers run at once and answer in alternating rounds.
 """
 
-from __future__ import annotations
-
 import os
 from collections import defaultdict
 from collections.abc import Mapping

@@ -22,8 +22,6 @@ Examples:
   python -m tests.bench.digest_cost --in-flight 50 --runs 1 --seconds 10
 """
 
-from __future__ import annotations
-
 import gc
 import json
 import sys

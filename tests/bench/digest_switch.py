@@ -4,8 +4,6 @@ Only tests.bench.digest_cost uses this. A child process that is still hashing at
 the next one. Each fork and each finished child append a line of JSON to FILE.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -5,8 +5,6 @@ Each sign shows its own room and sends the last ETag. The share of a core includ
 Measure the web process while signs poll, with an idle log, with new requests, and reconnecting each time.
 """
 
-from __future__ import annotations
-
 import threading
 import time
 from collections import Counter

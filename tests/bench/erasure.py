@@ -8,8 +8,6 @@ Erasing one person takes 2.2 times as long as a replay, and 1.1 times as much me
 longer than erasing one.
 """
 
-from __future__ import annotations
-
 import ctypes
 import shutil
 from contextlib import closing

@@ -1,7 +1,5 @@
 """A three-member etcd with its default timing, as a baseline for failover."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from contextlib import ExitStack, closing
@@ -62,7 +60,7 @@ class EtcdCluster:
                 connection.request("POST", f"/v3/{path}", json.dumps(body).encode())
                 response = connection.getresponse()
                 return json.load(response) if response.status == 200 else None
-            except (OSError, HTTPException):
+            except OSError, HTTPException:
                 return None
 
     def _start(self, member: int) -> subprocess.Popen[bytes]:

@@ -6,8 +6,6 @@ In `tile --kills 10`, the dashboard's "Last failover took" differs from a progra
 an API client's by 9 ms.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import random

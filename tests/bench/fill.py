@@ -5,8 +5,6 @@ log time, and every server gets the same batches. The batches are as large as th
 has the current time. The servers can be started afterwards.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import ExitStack

@@ -12,8 +12,6 @@ unanswered ten seconds after the rush. Shares of a core include the web process'
 ROOMS and COURSES are a room list and a course list with rooms. Without them, a campus is generated.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

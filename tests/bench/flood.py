@@ -11,8 +11,6 @@ their own processors. That needs root; otherwise their processor use is included
 compares it with the p99 beside the busy processes, which separates the cost of a flood from that of a busy machine.
 """
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from collections.abc import Iterable

@@ -9,8 +9,6 @@ prints FLOODING once it has started. When stdin closes, it prints its counters a
 - burn: sends nothing and only uses CPU time, to distinguish the effect of a flood from that of a busy machine.
 """
 
-from __future__ import annotations
-
 import json
 import random
 import subprocess

@@ -8,8 +8,6 @@ Results with Aulario 0.10.0 on two shared cores of a 2.6 GHz AMD EPYC:
 An import of one row takes 0.10 s. It rebuilds the state from the newest snapshot, so it takes longer in a full term.
 """
 
-from __future__ import annotations
-
 import json
 import time
 from collections import defaultdict

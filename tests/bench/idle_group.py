@@ -4,8 +4,6 @@ The SCHED_IDLE policy alone is not enough, because the kernel first shares CPUs 
 in its own session keeps a CPU until its time slice ends, which delays other processes by milliseconds.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress

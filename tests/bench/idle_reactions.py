@@ -1,7 +1,5 @@
 """`python -m tests.bench.idle_reactions`: how an idle cluster reacts to a pause, a failure and a booking."""
 
-from __future__ import annotations
-
 import os
 import random
 import signal

@@ -3,8 +3,6 @@
 The time runs from the first to the last request event in the log, so it excludes planning and the preview.
 """
 
-from __future__ import annotations
-
 import csv
 import json
 import os

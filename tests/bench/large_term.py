@@ -1,7 +1,5 @@
 """Generate a large campus for benchmarks: a room catalog, an import file of sections, and a log of allocations."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from random import Random
 from typing import Final, NamedTuple

@@ -9,8 +9,6 @@ An event arrives after 23 ms if the client connects by URL, or 19 ms if it reads
 listener and the web interface together use 2 to 3 % of a core.
 """
 
-from __future__ import annotations
-
 import os
 import random
 import subprocess

@@ -7,8 +7,6 @@ faculties (request, result).
 process so that it does not share an interpreter with the code being measured.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 import time

@@ -6,8 +6,6 @@ misses without notice, and false presence notices.
 python -m tests.bench.message_kills leader --kills 20
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

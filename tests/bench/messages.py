@@ -10,8 +10,6 @@ With 50 open screens in a group, one sender's messages reach the last screen in 
 With 12 senders, the figures are 32 ms and 19 300.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import shutil

@@ -5,8 +5,6 @@ metrics on and off every quarter of a second, and adjacent time slices are compa
 asserts none.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Iterable, Iterator, Sequence

@@ -3,8 +3,6 @@
 Only tests.bench.metrics_cost uses this; the product has no such switch. Each slice is appended to FILE as one line.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 import time

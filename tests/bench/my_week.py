@@ -8,8 +8,6 @@ With 30 000 sections and 3 000 lecturers, the page and the feed each take about 
 slower.
 """
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from tempfile import TemporaryDirectory

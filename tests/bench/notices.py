@@ -7,8 +7,6 @@ Results with Aulario 0.10.0 on two shared cores of a 2.6 GHz AMD EPYC:
 Finding whom to mail about an import that moves a tenth of 30 000 sections takes 1.1 s, in a worker process.
 """
 
-from __future__ import annotations
-
 import pickle
 from collections import defaultdict
 from pathlib import Path

@@ -4,8 +4,6 @@ Periods with and without open pages alternate under the same load. The simulated
 own work is not counted. The command prints figures and asserts none.
 """
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

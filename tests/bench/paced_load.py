@@ -5,8 +5,6 @@ is due on schedule even if the previous one has not ended. Latency counts from t
 transaction that it delays.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 import time

@@ -3,8 +3,6 @@
 It opens the pages, prints a line, and follows their live updates until stdin ends. Then it prints its figures.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

@@ -18,8 +18,6 @@ replace the term's rooms              19 to 31 ms       19 to 24 ms
 docs/internals/performance.md has the pause for closing a building.
 """
 
-from __future__ import annotations
-
 import gc
 import json
 import os

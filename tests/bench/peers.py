@@ -5,8 +5,6 @@ is answered. They only store the given rooms, and neither search for free ones n
 writes the confirmed hold in one statement, which corresponds to one round trip.
 """
 
-from __future__ import annotations
-
 import re
 import shutil
 import socket

@@ -35,8 +35,6 @@ Planning ISCTE with all its 99 rooms takes 0.3 s of processor time and 45 MB, an
 ten times that size takes 7.7 s and 55 MB.
 """
 
-from __future__ import annotations
-
 import resource
 import time
 import zlib

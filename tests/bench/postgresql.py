@@ -1,7 +1,5 @@
 """Run a scratch PostgreSQL with a synchronous standby."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import time

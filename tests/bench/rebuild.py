@@ -8,8 +8,6 @@ Results with Aulario 0.10.0 on two shared cores of a 2.6 GHz AMD EPYC:
 With 100 000 transactions in open terms, a rebuild takes 0.7 s.
 """
 
-from __future__ import annotations
-
 import gc
 import time
 from typing import Any, Final

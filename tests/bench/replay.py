@@ -5,8 +5,6 @@ Read ten years of a university's log. Processor time and memory include every pr
 It measures `replay` with and without `--quick`, `log verify`, `log export` and `events()`.
 """
 
-from __future__ import annotations
-
 import ctypes
 import os
 import subprocess

@@ -3,8 +3,6 @@
 python -m tests.bench.rooms_beside_messages
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

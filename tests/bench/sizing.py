@@ -4,8 +4,6 @@ Each year has two terms with dates. Every section has details and an origin, as 
 amended later. All terms but the last two are closed.
 """
 
-from __future__ import annotations
-
 import os
 import pickle
 import subprocess

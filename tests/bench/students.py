@@ -3,8 +3,6 @@
 They share the processor with the system under test, so they use plain streams and decompress only what they read.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gzip
 import re

@@ -1,7 +1,5 @@
 """The port, key and messages shared by all benchmark and flooding clients."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any

@@ -6,8 +6,6 @@ are closed, and in another they are left open. The three web servers run at once
 Pages are measured twice, because some of their work is cached until the next event.
 """
 
-from __future__ import annotations
-
 import os
 from collections import defaultdict
 from contextlib import ExitStack, closing

@@ -9,8 +9,6 @@ of a feature where the rate is too noisy.
 median latency relative to PostgreSQL. Each ratio is the median of the ratios within one round.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext

@@ -3,8 +3,6 @@
 Each checkout has a cluster with the default timing. All clusters run at once, and take turns call by call.
 """
 
-from __future__ import annotations
-
 import subprocess
 import time
 from collections import defaultdict

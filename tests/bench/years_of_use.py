@@ -1,7 +1,5 @@
 """A cluster after years of use, each with two imported terms and a year of single bookings, and its web server."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from collections import defaultdict

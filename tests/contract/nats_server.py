@@ -3,8 +3,6 @@
 It has two users: one with full access, and one with the permissions that docs/operate/nats.md lists.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """List the public interface: `python -m tests.contract.public_interface VERSION` adds what is new to `released/`."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 import re
@@ -67,7 +65,7 @@ def _class_members(cls: type) -> list[str]:
     """Return the names that a class defines in its body or assigns to `self`."""
     try:
         [definition] = ast.parse(inspect.getsource(cls)).body
-    except (OSError, TypeError):  # created by a call, such as NewType
+    except OSError, TypeError:  # created by a call, such as NewType
         return []
     attributes = [
         node.attr
@@ -84,7 +82,7 @@ def _with_signature(path: str) -> str:
         if isinstance(value, EnumType) or not isinstance(value, FunctionType | MethodType | type):
             return path
         parameters = inspect.signature(value).parameters.values()
-    except (AttributeError, ValueError):  # an instance attribute, or a built-in constructor
+    except AttributeError, ValueError:  # an instance attribute, or a built-in constructor
         return path
     bare = [p.replace(annotation=p.empty, default=p.empty if p.default is p.empty else ...) for p in parameters]
     return path + str(inspect.Signature(bare)).replace("=Ellipsis", "=...")

@@ -39,7 +39,7 @@ def path(tmp_path: Path) -> Path:
 
 
 @pytest.fixture
-def writer(path: Path) -> Iterator[Callable[..., "subprocess.Popen[str]"]]:
+def writer(path: Path) -> Iterator[Callable[..., subprocess.Popen[str]]]:
     """Yield a function that starts tests.contract.log_writer and waits until it has opened the log."""
     with ExitStack() as stack:
 
@@ -50,7 +50,7 @@ def writer(path: Path) -> Iterator[Callable[..., "subprocess.Popen[str]"]]:
             batches: int = 1,
             prefix: tuple[str, ...] = (),
             file_bytes_max: int | None = None,
-        ) -> "subprocess.Popen[str]":
+        ) -> subprocess.Popen[str]:
             def limit() -> None:
                 if file_bytes_max is not None:
                     signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
@@ -75,13 +75,13 @@ def writer(path: Path) -> Iterator[Callable[..., "subprocess.Popen[str]"]]:
         yield start
 
 
-def output_lines(process: "subprocess.Popen[str]") -> list[str]:
+def output_lines(process: subprocess.Popen[str]) -> list[str]:
     assert process.stdout is not None
     return process.stdout.read().split("\n")[:-1]
 
 
 def test_second_process_cannot_open_the_log_for_writing(
-    path: Path, writer: Callable[..., "subprocess.Popen[str]"]
+    path: Path, writer: Callable[..., subprocess.Popen[str]]
 ) -> None:
     process = writer()
     with pytest.raises(LogInUse, match=f"process {process.pid}$"):
@@ -99,9 +99,7 @@ def test_same_process_cannot_open_the_log_twice_for_writing(path: Path) -> None:
     LmdbLog.open(path).close()
 
 
-def test_log_is_readable_while_another_process_writes(
-    path: Path, writer: Callable[..., "subprocess.Popen[str]"]
-) -> None:
+def test_log_is_readable_while_another_process_writes(path: Path, writer: Callable[..., subprocess.Popen[str]]) -> None:
     process = writer()
     assert process.stdout is not None
     with closing(LmdbLog.open(path, readonly=True)) as log:
@@ -261,7 +259,7 @@ def test_write_to_a_full_disk_fails_and_keeps_earlier_batches(small_disk: Path) 
 
 
 def test_write_beyond_the_file_size_limit_fails_and_keeps_earlier_batches(
-    path: Path, writer: Callable[..., "subprocess.Popen[str]"]
+    path: Path, writer: Callable[..., subprocess.Popen[str]]
 ) -> None:
     *durable_seqs, failed, next_line = output_lines(writer(file_bytes_max=200_000))
     assert (failed, next_line) == ("failed LOG_WRITE_FAILED", "next refused")
@@ -272,7 +270,7 @@ def test_write_beyond_the_file_size_limit_fails_and_keeps_earlier_batches(
 
 
 def test_a_failing_flush_refuses_this_write_and_all_later_ones(
-    path: Path, writer: Callable[..., "subprocess.Popen[str]"]
+    path: Path, writer: Callable[..., subprocess.Popen[str]]
 ) -> None:
     probe = ["strace", "-f", "-qq", "-e", "trace=none", "true"]
     if shutil.which("strace") is None or subprocess.run(probe, capture_output=True).returncode:
@@ -293,7 +291,7 @@ def test_a_failing_flush_refuses_this_write_and_all_later_ones(
 
 @pytest.mark.parametrize("writes_before_the_kill", [1, 7, 40])
 def test_killed_writer_loses_no_completed_write(
-    path: Path, writer: Callable[..., "subprocess.Popen[str]"], writes_before_the_kill: int
+    path: Path, writer: Callable[..., subprocess.Popen[str]], writes_before_the_kill: int
 ) -> None:
     process = writer(batches=5)
     assert process.stdout is not None

@@ -1,7 +1,5 @@
 """Logging in to NATS with a credentials file, generated here in the format of NATS's own tools."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from base64 import b32encode, urlsafe_b64encode

@@ -1,7 +1,5 @@
 """Renamed classes, functions, methods and arguments still work under their old names."""
 
-from __future__ import annotations
-
 import pickle
 from abc import ABC, abstractmethod
 from importlib import import_module

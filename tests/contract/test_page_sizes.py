@@ -1,7 +1,5 @@
 """The log works with any system page size: 4 KiB on most machines, 16 KiB on a Raspberry Pi 5, 64 KiB on some."""
 
-from __future__ import annotations
-
 import mmap
 import os
 import shutil

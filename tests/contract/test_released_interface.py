@@ -4,8 +4,6 @@
 A release adds lines with `tests.contract.public_interface`, and changes none.
 """
 
-from __future__ import annotations
-
 from dis import get_instructions
 from enum import EnumType
 from inspect import Parameter, get_annotations, isfunction, signature
@@ -93,7 +91,7 @@ def _accepts_released_arguments(line: str) -> bool:
         current_signature = signature(resolve_name(path))
         current_signature.bind(*positional_only, **needed)
         bound_arguments = current_signature.bind(*positional, **by_name).arguments
-    except (AttributeError, TypeError):
+    except AttributeError, TypeError:
         return False
     return all(value in (name, (name,)) for name, value in bound_arguments.items())
 

@@ -1,7 +1,5 @@
 """A fixture that runs a randomized reliability check (a "proof"), or skips it if this host does not support it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -4,8 +4,6 @@ A plain write is pending until the next flush of the file returns; a synchronous
 crash, any subset of the sectors of the pending writes survives. A sector (512 B) is written atomically.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple

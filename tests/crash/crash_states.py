@@ -5,8 +5,6 @@ files that a crash can leave. Each file must open as a valid log that contains e
 was never written. A child process reads the files, because a damaged file can crash its reader.
 """
 
-from __future__ import annotations
-
 import faulthandler
 import multiprocessing
 import os

@@ -1,7 +1,5 @@
 """Random corruptions of a log file."""
 
-from __future__ import annotations
-
 import mmap
 import random
 from collections.abc import Callable, Mapping, Sequence

@@ -11,8 +11,6 @@ write looks the same. It is a failure if the last-write marker (es.log.last_writ
 Some cases run without the marker, as after a power cut. In those, a rollback is only counted.
 """
 
-from __future__ import annotations
-
 import random
 import shutil
 import time

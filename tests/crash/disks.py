@@ -1,7 +1,5 @@
 """Disks that can be made to fail: a loop-mounted ext4 that loses power, and a small tmpfs that fills up."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import shutil

@@ -6,8 +6,6 @@ effect. In every case the log must then be valid and contain every acknowledged 
 log that ignores errors, which the proof must detect.
 """
 
-from __future__ import annotations
-
 import random
 import signal
 import time

@@ -7,8 +7,6 @@ The writer must stop with LogWriteFailed. The log must be valid even on the fail
 write, and accept writes once the disk is repaired.
 """
 
-from __future__ import annotations
-
 import random
 import time
 from collections import Counter

@@ -4,8 +4,6 @@ A history has the writes that a server makes: batches of any size, commit point 
 truncations of uncommitted suffixes. Write n stores n in a record, so a log shows how many writes it contains.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator
 from contextlib import closing

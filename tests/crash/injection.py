@@ -1,7 +1,5 @@
 """Make system calls fail, stall or kill their process, using strace's fault injection."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import time

@@ -4,8 +4,6 @@ The log is on a loop-mounted ext4 file system, which is shut down at a random mo
 the log must be valid and contain every acknowledged write, byte for byte, and at most one more.
 """
 
-from __future__ import annotations
-
 import random
 import shutil
 import time

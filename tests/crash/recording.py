@@ -1,7 +1,5 @@
 """Record the system calls with which a process writes its log (see recorder.c), and parse the recording."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

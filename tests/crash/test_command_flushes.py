@@ -1,7 +1,5 @@
 """strace shows that each command flushes every file and directory entry that it changes, in a safe order."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

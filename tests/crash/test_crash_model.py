@@ -1,7 +1,5 @@
 """Tests of the crash model: which data is durable, and which may survive in part."""
 
-from __future__ import annotations
-
 import random
 
 import pytest

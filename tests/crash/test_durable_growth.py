@@ -1,7 +1,5 @@
 """A commit writes only to durably allocated space, and a flush that falsely reports success is detected."""
 
-from __future__ import annotations
-
 import os
 import stat
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """An interrupted crash check cleans up and exits with status 130. The next run removes a killed run's files."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

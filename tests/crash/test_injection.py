@@ -1,7 +1,5 @@
 """Detecting injected faults in strace's output."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.crash.injection import was_injected

@@ -1,7 +1,5 @@
 """Short, fixed-seed runs of the crash checks in `make prove`, including their controls with weakened logs."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from functools import partial

@@ -1,7 +1,5 @@
 """A disk that lost its last write is detected by the last-write marker file or by the primary (rule R2)."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from pathlib import Path
 

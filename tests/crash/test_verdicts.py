@@ -1,7 +1,5 @@
 """How the crash checks classify a log that has lost writes, altered data, a rollback or undetected damage."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from contextlib import closing

@@ -1,7 +1,5 @@
 """The log writer process exits when its parent dies, even if it runs under a wrapper command."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -8,8 +8,6 @@ log is created); `failed CODE MESSAGE` if a write fails. A WEAKNESS removes a gu
 the log for a control run; the log itself has no such option.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from functools import partial

@@ -1,7 +1,5 @@
 """Run tests.crash.writer as a subprocess and read its output."""
 
-from __future__ import annotations
-
 import os
 import select
 import signal

@@ -3,8 +3,6 @@
 Each table is between two marker comments; the text around them is written by hand.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import asdict

@@ -1,7 +1,5 @@
 """The audit page lists exactly the rules that the checkers report."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Every command has help with an example, and every documented command exists."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The tables in docs/reference/configuration.md match the schema, and its examples are valid."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import fields
 from pathlib import Path

@@ -1,7 +1,5 @@
 """docs/curso.es.md covers both assignments, and the commands and tests that it names exist."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The systemd units of docs/operate/install.md work."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

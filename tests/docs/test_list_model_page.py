@@ -1,7 +1,5 @@
 """The example in "How a list becomes bookings" has the results that the page states."""
 
-from __future__ import annotations
-
 import re
 from datetime import date
 from pathlib import Path

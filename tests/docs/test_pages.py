@@ -1,7 +1,5 @@
 """The manual matches the code's roles, codes and rules, and its links are valid."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

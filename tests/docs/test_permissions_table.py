@@ -1,7 +1,5 @@
 """The permissions table in docs/operate/security.md lists exactly the keys and messages that the code allows."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The guides for registrars, lecturers and students are the same in both languages, and their labels exist."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 from collections.abc import Iterator

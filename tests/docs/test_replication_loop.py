@@ -1,7 +1,5 @@
 """The loop in the docstring of `es.replication` drives a replica."""
 
-from __future__ import annotations
-
 import re
 from collections import deque
 from collections.abc import Iterator, Sequence

@@ -3,8 +3,6 @@
 `python -m tests.laws.calls '["cancel_meeting", "", …]'` makes such a call on the real cluster in `./cluster`.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from datetime import date

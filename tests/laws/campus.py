@@ -1,7 +1,5 @@
 """A tiny term, on which the real commands and use cases run in this process, with a given clock."""
 
-from __future__ import annotations
-
 import gc
 import json
 import os

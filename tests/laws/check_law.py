@@ -1,7 +1,5 @@
 """The law for the product's own check of each import: it stops no section without need."""
 
-from __future__ import annotations
-
 from copy import copy
 
 from tests.laws.exceptions import EXCEPTIONS

@@ -3,8 +3,6 @@
 The cell `Dates` has single dates and ranges, as in `2035-09-03..2035-09-24 2035-10-08`. Each is a line of the file.
 """
 
-from __future__ import annotations
-
 import csv
 from collections import defaultdict
 from datetime import date, timedelta

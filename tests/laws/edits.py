@@ -4,8 +4,6 @@ A step by hand adds and removes facts, and its reversal cancels them. A list end
 comes to state it. Facts are dated by week, because an edit follows its meeting to another weekday.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import NamedTuple
 

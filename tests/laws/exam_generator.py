@@ -1,7 +1,5 @@
 """Draw histories in which a few exams compete for the rooms of one morning."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from tests.laws.campus import LAST_DAY

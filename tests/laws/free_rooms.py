@@ -1,7 +1,5 @@
 """Find free rooms in a plain timetable, without the product's search."""
 
-from __future__ import annotations
-
 from datetime import date
 
 from projections.rooms.queries.placements import PlacementQuery

@@ -1,7 +1,5 @@
 """Draw steps. Each history enables some features, and aims most of its steps at one section."""
 
-from __future__ import annotations
-
 import inspect
 from copy import deepcopy
 from datetime import date, datetime, time, timedelta

@@ -1,7 +1,5 @@
 """Play histories, shrink one that fails, and write the commands that repeat it."""
 
-from __future__ import annotations
-
 import shlex
 import traceback
 from collections import Counter

@@ -1,7 +1,5 @@
 """The laws that every step obeys. Each yields its violations; `exceptions/` has those that are allowed."""
 
-from __future__ import annotations
-
 import csv
 import math
 import re

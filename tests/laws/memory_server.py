@@ -1,7 +1,5 @@
 """The server's own front end on a log in memory, and a connection that reaches it without sockets."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from contextlib import contextmanager, suppress
 from itertools import count

@@ -1,7 +1,5 @@
 """Faults planted in the importer's merge with edits by hand. They measure the tester, which must find each one."""
 
-from __future__ import annotations
-
 from pkgutil import resolve_name
 from unittest.mock import patch
 

@@ -1,7 +1,5 @@
 """Send a term's nightly lists, check each import, and shrink and describe a history that fails."""
 
-from __future__ import annotations
-
 import traceback
 from pathlib import Path
 

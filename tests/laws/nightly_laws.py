@@ -3,8 +3,6 @@
 A booking belongs to the list whose import created it. Only coming meetings that have a room count.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import NamedTuple
 

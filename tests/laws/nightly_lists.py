@@ -4,8 +4,6 @@ The lists never depend on the importer's results. They stay within the manual's 
 first listed with at most three weeks and grows to at most six, and the list of classes has no make-up dates.
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass, field
 from datetime import date, timedelta

@@ -1,7 +1,5 @@
 """The laws that take further steps on a copy of the log. They are slow, so a random history checks only a sample."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from functools import lru_cache

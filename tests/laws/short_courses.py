@@ -1,7 +1,5 @@
 """Decide which sections of a list of classes have rows that the manual takes for exams."""
 
-from __future__ import annotations
-
 from tests.laws.course_list import times_of_row
 from tests.laws.timetable import week_of
 

@@ -5,8 +5,6 @@ Ids, rooms and past meetings may differ. The law assumes a fixed calendar, no `-
 and at most 100 dates, so it has its own generator.
 """
 
-from __future__ import annotations
-
 from tests.laws.course_list import RANGE, SINGLE_DATES, with_dates
 from tests.laws.generator import Generator
 from tests.laws.histories import History

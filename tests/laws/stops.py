@@ -1,7 +1,5 @@
 """Observe the product's own check of each import, or turn it off."""
 
-from __future__ import annotations
-
 from contextlib import contextmanager
 from unittest.mock import patch
 

@@ -1,7 +1,5 @@
 """Carry out steps, and remember what the users have asked for so far."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from copy import deepcopy
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Draw histories that begin with talks in the lists' rooms and hours, so that classes are booked around them."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from tests.laws.campus import FIRST_DAY, SEATS

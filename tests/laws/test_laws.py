@@ -1,7 +1,5 @@
 """Saved and random histories obey the laws. `tests/README.md` says how to read and save a failure."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

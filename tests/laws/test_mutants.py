@@ -1,7 +1,5 @@
 """The fixed seeds find every planted fault."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

@@ -1,7 +1,5 @@
 """A faculty's unnamed lists of classes and of exams never disturb each other, over a whole term."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.laws.nightly_histories import NightlyHistory, opened_long_term

@@ -1,7 +1,5 @@
 """A term as a plain list of dated meetings, which is all that the laws compare."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import date, datetime, time, timedelta
 from typing import NamedTuple

@@ -5,8 +5,6 @@ steps can be deleted. `scope` is "on" for that date, "from" for that date and la
 term. `choice` is a small number that selects a variant.
 """
 
-from __future__ import annotations
-
 import json
 import shlex
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Three machines behind nginx, used by a signed-in coordinator, an API token and a calendar feed."""
 
-from __future__ import annotations
-
 import json
 import re
 import time

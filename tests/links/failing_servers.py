@@ -5,8 +5,6 @@ report why; a server whose disk hangs must give up its role. The other server mu
 server is restarted. At the end, both logs must be equal and consistent with every result that a client saw.
 """
 
-from __future__ import annotations
-
 import random
 import signal
 import time

@@ -1,7 +1,5 @@
 """Link, process and clock faults that only tests inject. See ops.lab.drills.faults for the others."""
 
-from __future__ import annotations
-
 import os
 import resource
 import shutil

@@ -5,8 +5,6 @@ namespaces are not permitted, TCP relays on this host are used; scenarios that r
 reason.
 """
 
-from __future__ import annotations
-
 import os
 import secrets
 import sys

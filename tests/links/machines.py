@@ -1,7 +1,5 @@
 """The machines of docs/operate/install.md, each with its own network namespace, address and home directory."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

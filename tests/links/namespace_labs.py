@@ -4,8 +4,6 @@
 - packets: a user-space switch connects the hosts, and can drop, delay and duplicate packets.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

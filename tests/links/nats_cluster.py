@@ -4,8 +4,6 @@ Each run injects one of FAULTS, waits for new results and restarts the killed se
 equal and consistent with every result that a client saw.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import shutil

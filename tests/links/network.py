@@ -4,8 +4,6 @@ Each host has two interfaces: `data`, where faults are injected, and `control`, 
 their creator's pid, so that the next run can remove those of a killed process.
 """
 
-from __future__ import annotations
-
 import ctypes
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Detect that the process which created a temporary resource has exited."""
 
-from __future__ import annotations
-
 from ops.lab.drills.faults import is_process_alive
 
 

@@ -4,8 +4,6 @@ It creates an interface `data` in each namespace and forwards IP packets by dest
 an Impairment in JSON, and is answered with the current counters. It exits when stdin closes.
 """
 
-from __future__ import annotations
-
 import contextlib
 import fcntl
 import heapq

@@ -191,7 +191,7 @@ class ProductionCluster:
         # /readyz would pass for five seconds after a fault. Until there is a token, a 401 shows as much as a 200.
         try:
             reply = self._send(interface_of(machine), "GET", "/api/events?limit=1", None, self._api_headers())
-        except (OSError, HTTPException):
+        except OSError, HTTPException:
             return False
         return reply.status in (200, 401)
 

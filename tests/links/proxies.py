@@ -1,7 +1,5 @@
 """The proxies of docs/operate/web-access.md: nginx on each server's machine, and the university's in front of them."""
 
-from __future__ import annotations
-
 import os
 import signal
 import socket

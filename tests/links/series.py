@@ -1,7 +1,5 @@
 """Run repeated trials of a fault scenario ("topology") on one cluster, and summarize the results."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack

@@ -3,8 +3,6 @@
 No new epoch should begin. At the end, the logs must be consistent with every result.
 """
 
-from __future__ import annotations
-
 import secrets
 import sys
 import time

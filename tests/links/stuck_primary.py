@@ -4,8 +4,6 @@ One takeover must restore service, no confirmed booking may be lost, and the old
 If some machines run another checkout, service need not resume before the repair.
 """
 
-from __future__ import annotations
-
 import random
 import sys
 import tempfile

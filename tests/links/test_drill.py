@@ -1,7 +1,5 @@
 """`aulario drill` on a real cluster prints one JSON report and loses no results."""
 
-from __future__ import annotations
-
 import json
 import random
 import signal

@@ -1,7 +1,5 @@
 """Clusters that start concurrently on this host get different ports."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Load clients pause between transactions, except during a burst started with `rush`."""
 
-from __future__ import annotations
-
 from es.replication.clock_reading import ClockReading
 from nodes.rooms.clients.result_journal import ResultJournal
 from nodes.rooms.clients.sustained_load import RequestPacer

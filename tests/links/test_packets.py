@@ -1,7 +1,5 @@
 """The user-space switch forwards packets by address, and drops, duplicates and delays them as configured."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """The real-time order check: a request that finished before another started must precede it in the log."""
 
-from __future__ import annotations
-
 from es.testing.checker import RequestSpan, find_stale_requests
 
 

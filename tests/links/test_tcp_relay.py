@@ -1,7 +1,5 @@
 """A TCP relay can hold back one direction, and delivers the held data later in order."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Iterator
 from contextlib import ExitStack

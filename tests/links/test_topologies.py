@@ -1,7 +1,5 @@
 """Run a few fault scenarios on a real cluster. `python -m tests.links.links` runs all of them repeatedly."""
 
-from __future__ import annotations
-
 import tempfile
 from dataclasses import replace
 

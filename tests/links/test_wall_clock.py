@@ -1,7 +1,5 @@
 """A process's wall clock can be shifted without affecting its boot clock."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """The fault scenarios ("topologies") to test, with their expected behavior (docs/internals/replication.md)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import permutations
 from typing import Final

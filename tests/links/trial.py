@@ -1,7 +1,5 @@
 """One trial of a topology: load a cluster, inject the faults, check its behavior and run the consistency checker."""
 
-from __future__ import annotations
-
 import random
 import time
 from collections.abc import Iterator, Sequence

@@ -4,8 +4,6 @@ A preloaded library (wall_clock.c) adds an offset to the system's wall clock. Ea
 in the cluster's directory.
 """
 
-from __future__ import annotations
-
 import shutil
 import struct
 import subprocess

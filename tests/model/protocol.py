@@ -18,8 +18,6 @@ R20     shrink, grow, claim,           in_sync_set.py; primary.py: _update_short
         answer_write, answer_read
 """
 
-from __future__ import annotations
-
 from enum import Enum
 
 from tests.model.state import Primary, Read, Register, Server

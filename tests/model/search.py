@@ -9,8 +9,6 @@ acknowledgement or a swap, which its receiver may ignore; raising a backup's com
 can follow. Only the other steps count towards the length of a counterexample.
 """
 
-from __future__ import annotations
-
 import argparse
 import gc
 import sys

@@ -1,7 +1,5 @@
 """The state of the modelled cluster. Every value is immutable, so that the search can remember the states it saw."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 

@@ -1,7 +1,5 @@
 """The model satisfies the invariants in every state within the bounds, and needs each of its rules to do so."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.model.protocol import Rule

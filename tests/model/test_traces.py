@@ -1,7 +1,5 @@
 """The real replicas take only steps that the model allows, and mutants of the modelled rules do not."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

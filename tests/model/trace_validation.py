@@ -4,8 +4,6 @@ The effects of each step are translated into actions, which the model must allow
 epoch, promise, log, commit point and role. Validation ends at the first fault that the model does not cover.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 
 from es.replication.effects import EmitBeacon, PersistWrite, SendAnswers, SendMessage

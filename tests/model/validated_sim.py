@@ -3,8 +3,6 @@
 To replay a TraceRejected, pass the printed options to this command, because `aulario sim` does not have the model.
 """
 
-from __future__ import annotations
-
 import sys
 
 from es.testing import random_schedule

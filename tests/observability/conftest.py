@@ -1,7 +1,5 @@
 """The fixture that evaluates dashboard queries with promtool."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

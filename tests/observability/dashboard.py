@@ -1,7 +1,5 @@
 """Evaluate dashboard panels as Grafana does, with its variables, step sizes and alignment of time ranges."""
 
-from __future__ import annotations
-
 import json
 import math
 import time

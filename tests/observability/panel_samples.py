@@ -1,7 +1,5 @@
 """Describe synthetic time series, and what a panel must show for them, for the fixture `check`."""
 
-from __future__ import annotations
-
 from tests.observability.dashboard import find_panel
 from tests.observability.queries import interpolate
 

@@ -1,7 +1,5 @@
 """Run promtool's unit tests for rules and queries."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """The PromQL expressions under grafana/, and helpers that query Prometheus."""
 
-from __future__ import annotations
-
 import json
 import math
 import re

@@ -4,8 +4,6 @@ This is the only test in the folder that depends on real timing. test_live.py ch
 of the metrics. To print the figures, run it with `pytest -s`.
 """
 
-from __future__ import annotations
-
 import math
 import os
 import re

@@ -1,7 +1,5 @@
 """`aulario prometheus` and `up --observe`: startup errors and scrape targets."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import shutil

@@ -1,7 +1,5 @@
 """Panels count every result, failure and switchover once, and estimate other events."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.observability.panel_samples import series, shows

@@ -1,7 +1,5 @@
 """The files under grafana/ are up to date, complete and valid."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -1,7 +1,5 @@
 """`aulario metrics` gives Prometheus the same targets and metrics as scraping each process directly."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import socket

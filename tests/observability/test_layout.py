@@ -1,7 +1,5 @@
 """The dashboards fit a window of 1600 by 900 pixels with Grafana's side menu open, and their legends are readable."""
 
-from __future__ import annotations
-
 import json
 import re
 from itertools import combinations

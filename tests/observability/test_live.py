@@ -4,8 +4,6 @@ Every query has a result, and the panels agree with the clients, the processes a
 steps share one test, because Prometheus needs several seconds to find its targets.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import shutil

@@ -3,8 +3,6 @@
 Skipped if `prometheus` is not installed.
 """
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The tile Longest outage and the graph Outages, for simulated web interfaces that are scraped at different times."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.observability.dashboard import DAY_S, color, find_panel

@@ -1,7 +1,5 @@
 """Saved links name a dashboard's uid and a panel's id, so both stay the same in every release."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Evaluate dashboard queries with promtool, on synthetic time series that would take too long to produce live."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """What a web interface reports about its start and about the waits of its clients."""
 
-from __future__ import annotations
-
 import signal
 import time
 from concurrent.futures import ThreadPoolExecutor

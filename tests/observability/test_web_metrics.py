@@ -1,7 +1,5 @@
 """A starting web interface reports no outage."""
 
-from __future__ import annotations
-
 import asyncio
 
 from nodes.config.cluster import single_host_config

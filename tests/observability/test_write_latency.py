@@ -1,7 +1,5 @@
 """With a real Prometheus, the counts and times of writes agree with what their clients sent and measured."""
 
-from __future__ import annotations
-
 import shutil
 import signal
 import time

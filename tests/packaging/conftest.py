@@ -1,7 +1,5 @@
 """A wheel built from this checkout, and environments in which the project is installed."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

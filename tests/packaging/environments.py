@@ -1,7 +1,5 @@
 """Virtual environments for installing this project. They borrow its dependencies from the current one."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """The Containerfile and compose.yaml agree with the product's ports, paths and options."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

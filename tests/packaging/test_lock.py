@@ -1,7 +1,5 @@
 """The lock files pin and hash every package, name no registry, and match pyproject.toml."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import tomllib

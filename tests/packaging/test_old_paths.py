@@ -5,8 +5,6 @@ The tests use an installed wheel, because a checkout may still have old folders 
 Developer tools are not in the wheel, so their paths are tested in an editable installation.
 """
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The wheel includes the templates, texts, scripts and manual of the web interface."""
 
-from __future__ import annotations
-
 import os
 import pty
 import subprocess

@@ -1,7 +1,5 @@
 """`aulario` coexists with third-party packages that have the same names as its own."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

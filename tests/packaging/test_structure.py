@@ -1,7 +1,5 @@
 """Structural rules of the source that import-linter cannot express."""
 
-from __future__ import annotations
-
 import ast
 from collections import Counter
 from graphlib import TopologicalSorter

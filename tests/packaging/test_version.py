@@ -1,7 +1,5 @@
 """Each commit has a higher version than the previous one, so that it installs as an upgrade."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """The wheel contains one folder, and a .pth file that makes its packages importable by their plain names."""
 
-from __future__ import annotations
-
 import subprocess
 import zipfile
 from importlib.metadata import Distribution, distributions

@@ -1,7 +1,5 @@
 """pip refuses a package if one digit of its locked hashes is changed."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

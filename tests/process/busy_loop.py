@@ -3,8 +3,6 @@
 It prints the number of rounds that it completed.
 """
 
-from __future__ import annotations
-
 import contextlib
 import socket
 import struct

@@ -3,8 +3,6 @@
 python -m tests.process.divergent_server healthy|divergent PYTHON -m ops.cli ARGUMENTS
 """
 
-from __future__ import annotations
-
 import sys
 
 from es.replication import digests

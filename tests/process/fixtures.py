@@ -4,8 +4,6 @@ A module sets `CLUSTER` to the options of `aulario up`, and `SETTINGS` to its en
 `tests.scheduling.SHARE_A_CLUSTER` share one cluster.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import ExitStack
 

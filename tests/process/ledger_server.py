@@ -3,8 +3,6 @@
 python -m tests.process.ledger_server DIRECTORY BASE_PORT a|b|witness
 """
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 from typing import Any, Final

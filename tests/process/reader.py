@@ -1,7 +1,5 @@
 """Run the commands of a manual page in order, in an empty directory."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

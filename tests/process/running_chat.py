@@ -1,13 +1,11 @@
 """A chat cluster started by `aulario up`, and clients for it."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import AsyncIterator, Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import asynccontextmanager, contextmanager, suppress
 from pathlib import Path
-from typing import Any, Generic, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from nodes.chat.clients import Advertiser, Censor, ChatEvent, User
 from nodes.chat.principals import ADVERTISER, CENSOR, MANAGER, USER
@@ -20,8 +18,6 @@ from projections.chat.group_membership import CreateGroup, Join
 from tests.process.running_cluster import WITHIN_S, RunningCluster, metrics, wait_for
 
 POLL_S = 0.01
-
-Role = TypeVar("Role", User, Censor)
 
 
 class RunningChat(RunningCluster):
@@ -69,7 +65,7 @@ def running_chat(directory: Path, *options: object) -> Iterator[RunningChat]:
             chat.stop()
 
 
-class Guest(NamedTuple, Generic[Role]):
+class Guest[Role: (User, Censor)](NamedTuple):
     """A chat client and the events that it has received."""
 
     person: Role
@@ -145,7 +141,7 @@ async def _party(
         for name in names:
             await add_person(config, operator, Principal(role, name), ())
 
-    def guest(role: type[Role], name: str) -> Guest[Role]:
+    def guest[Role: (User, Censor)](role: type[Role], name: str) -> Guest[Role]:
         seen: list[ChatEvent] = []
         return Guest(role(config, name, sockets, seen.append), seen)
 

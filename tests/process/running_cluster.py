@@ -1,7 +1,5 @@
 """A real cluster started with `aulario up`, and helpers that inspect and disturb its processes."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os
@@ -16,7 +14,7 @@ from contextlib import contextmanager
 from functools import partial
 from http.client import HTTPConnection
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 from urllib.parse import urlsplit
 
 import pytest
@@ -43,10 +41,8 @@ SERVERS = ("--servers", os.environ.get("TEST_SERVERS", "2"))
 CHAT_PORTS = BASE_PORTS + 50
 """With `--chat`."""
 
-Fact = TypeVar("Fact")
 
-
-def wait_for(condition: Callable[[], Fact | None], what: str, within_s: float = WITHIN_S) -> Fact:
+def wait_for[Fact](condition: Callable[[], Fact | None], what: str, within_s: float = WITHIN_S) -> Fact:
     """Poll until `condition` returns a true value, and return that value. Fail the test on timeout."""
     deadline_s = time.monotonic() + within_s
     while True:

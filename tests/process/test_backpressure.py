@@ -1,7 +1,5 @@
 """A process whose loop is too busy to read its sockets."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

@@ -1,7 +1,5 @@
 """docs/operate/backup.md: a cluster is backed up while it runs, and restored with everything that was confirmed."""
 
-from __future__ import annotations
-
 import json
 import random
 import shutil

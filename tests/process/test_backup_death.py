@@ -1,7 +1,5 @@
 """When the backup dies, the primary continues alone, reports a single copy, and later readmits the backup."""
 
-from __future__ import annotations
-
 from tests.process.running_cluster import RunningCluster
 from tests.process.verdict import Journal
 from tests.process.wire_client import Clients, ack, sol

@@ -1,7 +1,5 @@
 """A server whose data directory disappears stops counting as a copy, and prints a remedy that works."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`aulario demo` describes the actual events, fails on an unexpected outcome, and fits on one screen."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

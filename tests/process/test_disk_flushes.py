@@ -1,7 +1,5 @@
 """strace shows that each server flushes each batch between the request and its reply."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import signal

@@ -1,7 +1,5 @@
 """A server is left behind at once if its process exits, but not if only its connections close (R5, R12)."""
 
-from __future__ import annotations
-
 import signal
 import time
 from contextlib import contextmanager

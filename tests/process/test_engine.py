@@ -1,7 +1,5 @@
 """A cluster that stores its log in NATS (docs/operate/nats.md). Pass `--engine` to run all cluster tests on NATS."""
 
-from __future__ import annotations
-
 import shutil
 import signal
 

@@ -1,7 +1,5 @@
 """A hold whose faculty died before answering the proposal is resumed by a retry, or expires."""
 
-from __future__ import annotations
-
 import signal
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A flood neither starves other clients nor makes a server's memory grow without bound."""
 
-from __future__ import annotations
-
 import os
 from functools import partial
 from pathlib import Path

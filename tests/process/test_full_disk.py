@@ -1,7 +1,5 @@
 """A server with a full disk exits with a message, the other continues, and no acknowledged result is lost."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Malformed frames are refused or dropped and counted, without affecting other clients."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 from functools import partial

@@ -1,7 +1,5 @@
 """Messages from a server that break the protocol are counted and change nothing."""
 
-from __future__ import annotations
-
 import pytest
 
 from nodes.rooms import principals

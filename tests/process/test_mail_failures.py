@@ -1,7 +1,5 @@
 """Mail survives the death of the primary and of the sender, and a restored cluster sends none."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 import pytest

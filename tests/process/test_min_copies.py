@@ -1,7 +1,5 @@
 """`min_copies` with real processes: the setting, the refusals, the diagnosis and both ways to recover."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import time

@@ -1,7 +1,5 @@
 """The example programs in docs/develop/new-application.md run and print the output shown."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

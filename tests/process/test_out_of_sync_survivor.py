@@ -1,7 +1,5 @@
 """docs/operate/backup.md: after the only in-sync disk is lost, the cluster continues from the best survivor."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """When any one process dies or freezes at a bad moment, service continues and no result is lost or duplicated."""
 
-from __future__ import annotations
-
 import itertools
 import os
 import shutil

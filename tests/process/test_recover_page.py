@@ -1,7 +1,5 @@
 """docs/operate/troubleshooting.md: each recovery procedure prints the output shown and leaves a healthy cluster."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from collections.abc import Callable, Sequence

@@ -1,7 +1,5 @@
 """A process that cannot start prints one line, sets its exit code, and changes nothing."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import socket

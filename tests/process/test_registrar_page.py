@@ -1,7 +1,5 @@
 """docs/use/registrar.md: the commands run in order and give the results that the guide describes."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from pathlib import Path

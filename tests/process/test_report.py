@@ -1,7 +1,5 @@
 """`aulario report` on a real cluster, checked against an independent calculation from the raw timings."""
 
-from __future__ import annotations
-
 import csv
 import json
 from collections import Counter

@@ -1,7 +1,5 @@
 """A node whose whole directory was rolled back is detected by the checkpoints on its peers, and stops."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import shutil

@@ -1,7 +1,5 @@
 """The server code also runs a second application, the example ledger, which has its own clients and keys."""
 
-from __future__ import annotations
-
 import os
 import re
 import signal

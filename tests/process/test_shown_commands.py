@@ -1,7 +1,5 @@
 """Every command on the listed manual pages works and prints the output shown below it."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Servers and readers start from a snapshot, and give the same results as without one."""
 
-from __future__ import annotations
-
 import json
 import os
 import pickle

@@ -1,7 +1,5 @@
 """When a bug makes one of three servers compute a different state, the mismatch is reported until it is fixed."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """`aulario status` and `audit check` on three joined machines, each with its own loopback address and directory."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import signal

@@ -1,7 +1,5 @@
 """A cluster continues from the data that a released version stored."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A cluster of three servers keeps working when only one server is left."""
 
-from __future__ import annotations
-
 import json
 import signal
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The throughput, comparison and first-morning benchmarks run to their end."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """`aulario tour` with real processes, up to its first failover, and the things that it suggests to try."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

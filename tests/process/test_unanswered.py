@@ -1,7 +1,5 @@
 """An unanswered request and `aulario status` both name the unreachable node."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import signal

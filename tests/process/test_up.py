@@ -1,7 +1,5 @@
 """The behavior of `aulario up`, `status`, `request` and `demo` that scripts rely on, tested on a real cluster."""
 
-from __future__ import annotations
-
 import csv
 import fcntl
 import json

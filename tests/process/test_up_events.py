@@ -1,7 +1,5 @@
 """The console of `aulario up` reports what happens to a real cluster, with true durations."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import pty

@@ -1,7 +1,5 @@
 """The wire protocol's guarantees to third-party clients of a server's request port, in JSON and msgpack."""
 
-from __future__ import annotations
-
 import itertools
 from pathlib import Path
 

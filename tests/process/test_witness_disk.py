@@ -1,7 +1,5 @@
 """A witness whose disk fails or hangs invites no takeover, is named by `status`, and recovers with its disk (R5)."""
 
-from __future__ import annotations
-
 import os
 import resource
 import signal

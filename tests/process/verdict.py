@@ -1,7 +1,5 @@
 """Checks at the end of a test: the servers' logs are intact, identical, valid and match the clients' results."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

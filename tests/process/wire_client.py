@@ -3,14 +3,12 @@
 Each waits for the reply that it expects, and fails the test on timeout.
 """
 
-from __future__ import annotations
-
 import json
 import time
 import uuid
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from typing import Any, TypeVar
+from typing import Any
 
 import msgpack
 import pytest
@@ -190,9 +188,6 @@ class Dealer(_Client):
         return arrived
 
 
-SomeClient = TypeVar("SomeClient", bound=_Client)
-
-
 class Clients:
     """Creates clients and closes them all at the end. `prepare` sets each socket's keys."""
 
@@ -213,7 +208,7 @@ class Clients:
         """Return a client of a server: a DEALER for the pattern `async`, or a REQ for `lbb` (load-balancing broker)."""
         return self.req(endpoint, encoding) if pattern == "lbb" else self.dealer(endpoint, encoding)
 
-    def _keep(self, client: SomeClient) -> SomeClient:
+    def _keep[SomeClient: _Client](self, client: SomeClient) -> SomeClient:
         self._clients.append(client)
         return client
 

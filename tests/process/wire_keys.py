@@ -2,8 +2,6 @@
 the product's code.
 """
 
-from __future__ import annotations
-
 import tomllib
 from collections.abc import Mapping
 from typing import Any

@@ -4,10 +4,8 @@ A decoder returns a value or raises its documented error. An accepted value is w
 refused message can be answered or counted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 from es.codec import Batch, decode_batch, encode_batch, is_canonical
 from es.errors import RemoteProtocolError
@@ -27,8 +25,6 @@ from nodes.rooms.wire.schema import (
 from nodes.transport.encoding import Encoding
 from projections.rooms.commands import Proposal, Reserve
 from tests.property.limits import COUNTS, IDS, TEXT_CHARS, field_broken, limit_broken
-
-M = TypeVar("M")
 
 
 class Decoder(NamedTuple):

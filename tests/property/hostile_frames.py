@@ -3,8 +3,6 @@
 Most frames are valid messages with a few errors, because random bytes are usually rejected at the first byte.
 """
 
-from __future__ import annotations
-
 import sys
 import time
 import tracemalloc

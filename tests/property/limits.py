@@ -3,8 +3,6 @@
 Every message that a decoder accepts must pass it.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Container, Mapping, Sequence
 from typing import Any, Final
@@ -31,7 +29,7 @@ def limit_broken(frame: bytes, accepted: Mapping[int, Sequence[str]]) -> str | N
         return f"a frame of {len(frame)} bytes"
     try:
         items = (_json_items if frame[:1] in (b"{", b"[") else _msgpack_items)(frame, is_array, accepted)
-    except (ValueError, RecursionError, msgpack.UnpackException):
+    except ValueError, RecursionError, msgpack.UnpackException:
         return "what was accepted cannot be read"
     if len(items) > ARRAY_MESSAGES:
         return f"an array of {len(items)} messages"

@@ -1,7 +1,5 @@
 """A peer that sends arbitrary frames, without following any protocol."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import zmq

@@ -1,7 +1,5 @@
 """Random offers, lists, swaps and undos for several classes, with a naive model of each class's dated meetings."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from datetime import date, datetime, timedelta

@@ -1,7 +1,5 @@
 """Check that a state or a history continues unchanged after a snapshot."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgpack

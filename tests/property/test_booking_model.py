@@ -1,7 +1,5 @@
 """Random operations on dated bookings agree with a naive model. `tests.property.bookings.histories` runs many more."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import pytest

@@ -1,7 +1,5 @@
 """However the requests in flight are interleaved, an import gets the same results as when it is sent row by row."""
 
-from __future__ import annotations
-
 from copy import copy
 from random import Random
 from types import SimpleNamespace

@@ -1,7 +1,5 @@
 """Every decoder rejects malformed frames, with work and memory proportional to their size."""
 
-from __future__ import annotations
-
 import tracemalloc
 from collections import deque
 from contextlib import contextmanager, suppress

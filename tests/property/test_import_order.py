@@ -1,7 +1,5 @@
 """A planned import serves every row that importing in file order would, and gets the rooms that it previewed."""
 
-from __future__ import annotations
-
 from random import Random
 from uuid import UUID
 

@@ -3,8 +3,6 @@
 The model is a table of dated meetings, each with its set of accounts. It shares no code with the product.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from datetime import datetime, timedelta
 from itertools import product

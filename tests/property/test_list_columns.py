@@ -1,7 +1,5 @@
 """After a first import, new, moved and unused columns change no booking."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

@@ -1,7 +1,5 @@
 """Under `lock_past`, no command of a coordinator, program or requester changes a meeting of an earlier day."""
 
-from __future__ import annotations
-
 from collections import Counter
 from datetime import UTC, date, datetime, timedelta
 from random import Random

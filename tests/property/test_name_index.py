@@ -1,7 +1,5 @@
 """The index of names never misses a booking that a scan of the whole term finds."""
 
-from __future__ import annotations
-
 import random
 from concurrent.futures import ThreadPoolExecutor
 

@@ -1,7 +1,5 @@
 """After random changes, every command, download, page and feed shows the same meetings under the same names."""
 
-from __future__ import annotations
-
 import csv
 import re
 from collections import Counter

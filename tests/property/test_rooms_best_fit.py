@@ -1,7 +1,5 @@
 """The best-fit policy, compared with an exhaustive search."""
 
-from __future__ import annotations
-
 from itertools import combinations, product
 from typing import Any
 

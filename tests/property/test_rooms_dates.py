@@ -1,7 +1,5 @@
 """Random command sequences with dated changes pass the log checker, and all read models agree on them."""
 
-from __future__ import annotations
-
 from collections import Counter
 from contextlib import suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The room allocation rules hold for any sequence of commands."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

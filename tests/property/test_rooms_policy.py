@@ -1,7 +1,5 @@
 """Properties of the `whole-then-mobile` policy, which serves requests that state only numbers of rooms."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """The session table, compared with a simple model: a list of all entries."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import settings
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """No faculty can exhaust the quotas for other faculties, and no program for the other programs of its faculty."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

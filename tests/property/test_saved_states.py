@@ -1,7 +1,5 @@
 """A state restored from a snapshot serializes to the same bytes and behaves like the original."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

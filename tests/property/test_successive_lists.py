@@ -3,8 +3,6 @@
 The expected meetings are plain sets of dates and hours, computed here without the importer's date arithmetic.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from datetime import date, timedelta
 from random import Random

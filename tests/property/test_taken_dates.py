@@ -3,8 +3,6 @@
 The count reads only dates, minutes and names, and shares no code with the product's checks.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from datetime import date, timedelta
 from pathlib import Path

@@ -3,8 +3,6 @@
 The count knows which names belong to one room, and shares no code with the checks of the product.
 """
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from pathlib import Path
 from random import Random

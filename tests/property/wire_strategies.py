@@ -1,7 +1,5 @@
 """Hypothesis strategies for valid wire messages."""
 
-from __future__ import annotations
-
 from datetime import date
 from functools import partial
 from typing import Any

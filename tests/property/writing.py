@@ -1,7 +1,5 @@
 """A msgpack and JSON encoder for invalid input: duplicate keys, broken characters and false lengths."""
 
-from __future__ import annotations
-
 import json
 from typing import Any, Final, NamedTuple
 

@@ -1,7 +1,5 @@
 """`python -m tests.prove.acceptance`: the rooms' acceptance cases, each on a cluster of three servers."""
 
-from __future__ import annotations
-
 from typing import Final
 
 import click

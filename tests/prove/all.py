@@ -4,8 +4,6 @@ A proof is a long-running reliability check: a command that prints one JSON obje
 takes hours.
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """`python -m tests.prove.api_client`: import sections with a generated API client while the primary is killed twice."""
 
-from __future__ import annotations
-
 import json
 import os
 import random

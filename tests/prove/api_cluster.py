@@ -1,7 +1,5 @@
 """A temporary cluster with an API token, for the checks that call the HTTP API with third-party tools."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager

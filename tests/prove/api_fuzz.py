@@ -1,7 +1,5 @@
 """`python -m tests.prove.api_fuzz`: run schemathesis against every route of a temporary cluster's HTTP API."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

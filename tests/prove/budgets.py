@@ -4,8 +4,6 @@ Seeds fail independently, so the number of failures is binomial. A budget stands
 which a run exceeds it only with `FALSE_ALARM_CHANCE`.
 """
 
-from __future__ import annotations
-
 from math import exp, lgamma, log
 from typing import Final
 

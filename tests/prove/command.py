@@ -1,7 +1,5 @@
 """Wrap a reliability check (a "proof") as a command, as in `python -m tests.crash.power_cuts --count 200`."""
 
-from __future__ import annotations
-
 import secrets
 import shutil
 import tempfile

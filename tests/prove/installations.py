@@ -1,7 +1,5 @@
 """`python -m tests.prove.installations`: test the wheel with its oldest dependencies and on the newest Python."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess
@@ -68,7 +66,7 @@ def supported_pythons(paths: Iterable[Path]) -> list[Python]:
     for path in dict.fromkeys(path.resolve() for path in paths):
         try:
             printed = subprocess.check_output([path, "-c", _PRINT_VERSION], stderr=subprocess.DEVNULL, timeout=60)
-        except (OSError, subprocess.SubprocessError):
+        except OSError, subprocess.SubprocessError:
             continue  # for example, pyenv's shim for a version that is not selected
         version = tuple(map(int, printed.split()))
         if version >= minimum:

@@ -4,8 +4,6 @@ The laws describe so much that some new histories break them, each for another r
 a budget of failures for each group of laws. Every rate and every failing history is printed, even within the budgets.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections import Counter, defaultdict

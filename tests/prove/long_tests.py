@@ -1,7 +1,5 @@
 """`python -m tests.prove.long_tests`: the tests marked `prove`, which other test runs leave out."""
 
-from __future__ import annotations
-
 import click
 
 from ops.commands.terminal.output import output_option

@@ -1,7 +1,5 @@
 """Kill and empty one of three servers with `min_copies = 2` under load, alternating the primary and a backup."""
 
-from __future__ import annotations
-
 import random
 import shutil
 import time

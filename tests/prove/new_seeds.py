@@ -1,7 +1,5 @@
 """Run the tests marked `seeds` with new seeds, as one of the reliability checks of `make prove`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

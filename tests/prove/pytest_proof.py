@@ -1,7 +1,5 @@
 """Run a selection of pytest tests as one of the reliability checks of `make prove`."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

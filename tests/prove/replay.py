@@ -1,7 +1,5 @@
 """`python -m tests.prove.replay`: the replay-consistency tests, on histories with new seeds."""
 
-from __future__ import annotations
-
 from tests.prove.command import start
 from tests.prove.new_seeds import seeds_command
 

@@ -1,7 +1,5 @@
 """`python -m tests.prove.single_writes`: check that a confirmed request appears in the API even if no write follows."""
 
-from __future__ import annotations
-
 import random
 import statistics
 import time

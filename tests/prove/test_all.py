@@ -1,7 +1,5 @@
 """`make prove` continues after a failed check, and exits with the most severe status of all checks."""
 
-from __future__ import annotations
-
 import json
 import signal
 from collections.abc import Callable, Iterator

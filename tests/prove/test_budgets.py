@@ -1,7 +1,5 @@
 """A scaled budget is rarely exceeded by chance, and still notices a rate that has risen."""
 
-from __future__ import annotations
-
 from math import comb
 
 import pytest

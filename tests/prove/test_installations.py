@@ -1,7 +1,5 @@
 """tests.prove.installations chooses the right Python and dependency versions, and detects a failing command."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """On new seeds, `make prove` tolerates the failures that are within their budgets, and prints every rate."""
 
-from __future__ import annotations
-
 import re
 from datetime import date
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`--seeds` selects the seeds of random tests, and `make prove` draws new ones."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from argparse import ArgumentTypeError

@@ -1,7 +1,5 @@
 """`prove_with_pytest` reports a failure if a test fails or if no test is run."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from pathlib import Path

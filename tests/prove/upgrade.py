@@ -9,8 +9,6 @@ activation. So must later ones. The servers of 0.4.0, and clusters of more than 
 tests/links/test_upgrade.py covers the web interface's users.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

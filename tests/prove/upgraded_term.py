@@ -1,7 +1,5 @@
 """Test date-limited changes, during and after an upgrade, on a running term that an earlier release created."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from datetime import timedelta
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Run the main commands, pages and downloads of an installed Aulario, and collect everything that fails."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -1,7 +1,5 @@
 """The part of the stored sample log that needs the activation: the directory, attributions, series and undo."""
 
-from __future__ import annotations
-
 from hashlib import sha256
 
 from es.machine import Accepted

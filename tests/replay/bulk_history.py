@@ -3,8 +3,6 @@
 Random histories mostly change one thing at a time, and a set with one member has only one order.
 """
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 
 from projections.rooms import commands

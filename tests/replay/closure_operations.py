@@ -1,7 +1,5 @@
 """Draw random closures and reopenings across terms, and plan their steps as the pages and commands do."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path
@@ -62,7 +60,7 @@ class ClosureOperations(RandomCommands):
         """Return None if the correction is invalid, or concerns only its own term."""
         try:
             return planner(self._history, replace(CONFIG, term=correction.term), ACTOR, correction, "new roof", now)
-        except (InvalidCorrection, InvalidInput):
+        except InvalidCorrection, InvalidInput:
             return None
 
     def _commands_of(self, plan):

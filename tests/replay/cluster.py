@@ -1,7 +1,5 @@
 """Two real replicas with LMDB logs and a real witness, on a simulated clock and a network that loses messages."""
 
-from __future__ import annotations
-
 from functools import partial
 from itertools import count
 

@@ -1,7 +1,5 @@
 """Fixtures of the replay tests."""
 
-from __future__ import annotations
-
 from functools import cache
 from operator import call
 

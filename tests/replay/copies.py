@@ -1,7 +1,5 @@
 """Copies of the state that were built in different ways, and the comparison between them."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from es.log.snapshot import SnapshotUnusable, catch_up, encode_state, restore_copy

@@ -1,7 +1,5 @@
 """The generated histories must contain every command, event version and failure, and no constant field."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Mapping
 from typing import get_args, get_type_hints

@@ -1,7 +1,5 @@
 """The dicts of the state and of the read model, by whether a snapshot keeps their order."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 ORDERED = {

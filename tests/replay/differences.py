@@ -1,7 +1,5 @@
 """Compare large nested values, and report only the first field in which they differ."""
 
-from __future__ import annotations
-
 from array import array
 from collections.abc import Mapping, Set
 from dataclasses import fields, is_dataclass

@@ -1,7 +1,5 @@
 """Draw random changes of the directory, and random senders for any command. The primary may refuse either."""
 
-from __future__ import annotations
-
 from projections.rooms.directory import events
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.format_levels import NEWEST_LEVEL, TABLES_LEVEL

@@ -1,7 +1,5 @@
 """Draw random commands for exams: events whose headcount is spread over several rooms."""
 
-from __future__ import annotations
-
 from projections.rooms.commands import Amendment, Change, Reserve
 from projections.rooms.domain.requirements import EVENTS_PROGRAM, Requirements
 from tests.property.bookings.operations import NotApplicable

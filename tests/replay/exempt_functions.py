@@ -4,8 +4,6 @@ A reason such as "the function sorts its result" depends on more than the exempt
 function is recorded.
 """
 
-from __future__ import annotations
-
 import argparse
 import ast
 import tomllib

@@ -4,8 +4,6 @@ It reads each term alone from the read model. It shares no code with the search 
 conversion of weeks and room positions between them.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import date, timedelta
 from typing import NamedTuple

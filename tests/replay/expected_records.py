@@ -4,8 +4,6 @@ Copies that share a faulty event handler agree with each other, so they are also
 the log without those handlers.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 
 from projections.rooms.directory import events

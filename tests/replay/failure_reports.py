@@ -1,7 +1,5 @@
 """A pytest plugin that fits the report of a failing replay test in 60 lines, with the command that repeats it."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import sys

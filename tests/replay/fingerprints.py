@@ -1,7 +1,5 @@
 """Hash a function's code, ignoring its comments, docstrings and formatting, and the version of Python."""
 
-from __future__ import annotations
-
 import ast
 from hashlib import sha256
 

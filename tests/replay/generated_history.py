@@ -1,7 +1,5 @@
 """The generator of the replay tests: random operations of every kind, with random values."""
 
-from __future__ import annotations
-
 from datetime import datetime, time, timedelta
 from random import Random
 from unittest.mock import patch

@@ -1,7 +1,5 @@
 """Run a random history, and compare the copies of its state with each other and with the naive models."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from functools import partial
 from pathlib import Path

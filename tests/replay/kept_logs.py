@@ -6,8 +6,6 @@ Run it with a new NAME before releasing a change to the storage format, the batc
 regenerate a stored log: it represents logs that users have. Each is a gzipped LMDB file with every kind of event.
 """
 
-from __future__ import annotations
-
 import gzip
 import json
 import sys

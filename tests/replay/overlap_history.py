@@ -1,7 +1,5 @@
 """Random histories of a year and two or three overlapping terms, which are checked against a naive model."""
 
-from __future__ import annotations
-
 from collections import Counter
 from datetime import timedelta
 from random import Random

@@ -1,7 +1,5 @@
 """Draw random commands for a year and the terms in it. They have few rooms and hours, so that they compete."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from projections.rooms import commands

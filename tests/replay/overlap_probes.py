@@ -1,7 +1,5 @@
 """Probes of the rooms that terms share. `ExpectedOccupancy` predicts their outcomes, and the read model's answers."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date, timedelta
 

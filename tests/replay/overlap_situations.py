@@ -1,7 +1,5 @@
 """Recognize the situations in which one term affects another, to prove that the random histories reach them."""
 
-from __future__ import annotations
-
 from datetime import date
 from enum import StrEnum
 

@@ -4,8 +4,6 @@ Copies that share a faulty `evolve` agree with each other. So each probe also ha
 the read model and from the answers that clients received, never from the state machine.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from datetime import datetime
 from functools import cache

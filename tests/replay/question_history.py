@@ -1,7 +1,5 @@
 """An import's question, its answer and the mark of an unfinished booking, as origins store them."""
 
-from __future__ import annotations
-
 from projections.rooms.commands import Amendment, CorrectPlacements, Reserve
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.origin import Origin

@@ -1,7 +1,5 @@
 """Ask a read model many questions, so that two read models can be compared by their answers."""
 
-from __future__ import annotations
-
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.history.booking import Booking
 from projections.rooms.queries import people

@@ -3,8 +3,6 @@
 These terms have their own dates and faculties, so that they do not disturb the booking model.
 """
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from operator import attrgetter
 from uuid import UUID

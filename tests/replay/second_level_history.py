@@ -1,7 +1,5 @@
 """The part of the stored sample log that needs format level 2."""
 
-from __future__ import annotations
-
 from es.machine import Accepted
 from projections.rooms.commands import (
     Amendment,

@@ -1,7 +1,5 @@
 """The part of the stored sample log that needs format level 6."""
 
-from __future__ import annotations
-
 from hashlib import sha256
 
 from projections.rooms.commands import Amendment, CorrectPlacements, OpenTerm, Reserve

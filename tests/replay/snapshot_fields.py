@@ -1,7 +1,5 @@
 """Compare snapshots byte for byte, and name the field in which they differ. A snapshot itself stores no names."""
 
-from __future__ import annotations
-
 from itertools import chain, count
 
 import msgpack

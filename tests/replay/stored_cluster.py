@@ -1,7 +1,5 @@
 """A cluster directory written by a released version, with that version's output for its logs."""
 
-from __future__ import annotations
-
 import re
 import tarfile
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The part of the stored sample log that has lists' tables of columns, an event and an exam in two rooms."""
 
-from __future__ import annotations
-
 from projections.rooms.commands import Reserve
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import FormatLevelRaised, ImportAnswersSaved

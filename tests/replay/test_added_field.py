@@ -1,7 +1,5 @@
 """Appending a field to `Requirements`, as docs/develop/recipes.md describes, changes nothing that was stored."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

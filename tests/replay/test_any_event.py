@@ -1,7 +1,5 @@
 """What the read model reports about any earlier event equals what the state machine had at that event."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from itertools import groupby, pairwise
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The replay tests execute every branch of the code that applies events."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

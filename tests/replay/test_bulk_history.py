@@ -1,7 +1,5 @@
 """The bulk history fills every collection, and its snapshots agree with its replay."""
 
-from __future__ import annotations
-
 from tests.property.bookings.histories import reporting_operations
 from tests.replay.bulk_history import BulkHistory
 from tests.replay.copies import Copy, assert_agree

@@ -1,7 +1,5 @@
 """A server that missed events, or wrote some that never committed, catches up while requests keep arriving."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from dataclasses import replace
 from itertools import count

@@ -1,7 +1,5 @@
 """After every operation, the primary, the backup, restored snapshots, and full and quick replays agree."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

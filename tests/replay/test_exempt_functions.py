@@ -1,7 +1,5 @@
 """An exemption from the source rules or from branch coverage lapses when its function changes."""
 
-from __future__ import annotations
-
 import ast
 
 import pytest

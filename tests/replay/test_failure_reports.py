@@ -1,7 +1,5 @@
 """A failing replay test says briefly what differs, after which operations, and how to repeat it."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import shutil

@@ -1,7 +1,5 @@
 """Servers differ in their hash seeds, time zones and caches. None of these may reach the log or a snapshot."""
 
-from __future__ import annotations
-
 import os
 import pickle
 import subprocess

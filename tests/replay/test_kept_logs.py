@@ -1,7 +1,5 @@
 """Logs written by earlier versions must replay to the same state and export."""
 
-from __future__ import annotations
-
 import json
 from datetime import date
 

@@ -1,7 +1,5 @@
 """All copies agree, with each other and with a naive model, in histories of a year and overlapping terms."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.replay.history_checks import check_every_operation, check_long_history

@@ -1,7 +1,5 @@
 """Histories that reach branches of the event handlers which the random ones miss."""
 
-from __future__ import annotations
-
 import pytest
 
 from es.codec import GENESIS_HASH, encode_batch

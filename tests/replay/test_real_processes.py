@@ -1,7 +1,5 @@
 """The copies also agree if the servers are real processes that replicate over PUB/SUB and are killed with SIGKILL."""
 
-from __future__ import annotations
-
 from random import Random
 
 from es.replication.fold import Fold

@@ -1,7 +1,5 @@
 """`aulario replay` verifies in one process and applies in another. However it ends, both processes end with it."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """A snapshot changes the order of some dicts. These decisions name one of several entries, and must name the same."""
 
-from __future__ import annotations
-
 from projections.rooms.directory.events import FacultiesAdded
 from tests.unit.rooms.directory.office import TERM, Office
 from tests.unit.rooms.driver import request

@@ -1,7 +1,5 @@
 """A transaction id may be used again once its term has closed. No copy may confuse the two requests."""
 
-from __future__ import annotations
-
 from contextlib import closing
 
 import pytest

@@ -1,7 +1,5 @@
 """If the contents of snapshots change, their `layout` version must change too, so that old snapshots are ignored."""
 
-from __future__ import annotations
-
 import gzip
 from collections import defaultdict
 from datetime import date

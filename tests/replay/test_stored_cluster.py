@@ -1,7 +1,5 @@
 """A cluster directory written by a released version must read the same in every later version."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

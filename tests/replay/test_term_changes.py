@@ -3,8 +3,6 @@
 Random histories seldom have every kind of occupant at the moment of such a change, so these tests arrange it.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from random import Random
 

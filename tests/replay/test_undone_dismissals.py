@@ -1,7 +1,5 @@
 """The read model and the naive model agree on which dismissals the undo of an import reverses."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

@@ -1,7 +1,5 @@
 """A copy is never built from a snapshot that does not fit the log, nor by skipping an event of a newer version."""
 
-from __future__ import annotations
-
 import pytest
 
 from es.codec import LogEntry, encode_batch

@@ -1,7 +1,5 @@
 """The part of the stored sample log that needs format level 3."""
 
-from __future__ import annotations
-
 from es.machine import Accepted
 from ops.lists.answers.meanings import Answers, parse_value_option
 from ops.lists.list_options import ListOptions

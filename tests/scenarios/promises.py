@@ -1,7 +1,5 @@
 """Patterns that each scenario's trace must contain, even after `--rewrite` (docs/internals/replication.md)."""
 
-from __future__ import annotations
-
 B_IS_PRIMARY = r"^b opening -> leading in epoch 4"
 A_CONTINUES_ALONE = r"^w register 4: primary a, in sync a$"
 SILENCE = r"^> run \d+\n(?=> )"

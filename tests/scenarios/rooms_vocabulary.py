@@ -3,8 +3,6 @@
 Append `by N` for a faculty other than 1.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

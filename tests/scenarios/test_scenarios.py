@@ -3,8 +3,6 @@
 `pytest tests/scenarios --rewrite` regenerates the traces for review as a diff. PROMISES must hold either way.
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A cluster with principals of every kind, some of whose keys were revoked while it was running."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 

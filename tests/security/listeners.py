@@ -1,7 +1,5 @@
 """The listeners of a running cluster: their endpoints, owners, sample messages and metrics."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter

@@ -1,7 +1,5 @@
 """Raw ZeroMQ clients that connect to a listener with any keys or none. They never reconnect."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from functools import partial

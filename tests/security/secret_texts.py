@@ -1,7 +1,5 @@
 """Search data for a cluster's secret keys in any common encoding."""
 
-from __future__ import annotations
-
 import tomllib
 from base64 import b64encode
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Background load: programs send requests in sequence, retrying each with the same id until it has a final result."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from itertools import count

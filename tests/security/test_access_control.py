@@ -4,8 +4,6 @@ A client with an unknown key or the wrong role can neither send nor receive, and
 another.
 """
 
-from __future__ import annotations
-
 import signal
 from functools import partial
 

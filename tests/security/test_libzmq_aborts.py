@@ -3,8 +3,6 @@
 If one of these tests fails, libzmq has fixed the bug and that page needs updating.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import struct

@@ -3,8 +3,6 @@
 Revoking a key ends only that key's sessions. After a rotation all peers reconnect, without restarts or lost requests.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path

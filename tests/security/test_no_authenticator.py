@@ -1,7 +1,5 @@
 """Without an authenticator, every kind of listener refuses all clients, even those with allowed keys."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack
 from functools import partial

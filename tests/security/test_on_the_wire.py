@@ -1,7 +1,5 @@
 """An attacker on any link cannot read messages, alter them undetected, or replay them."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Iterator
 from contextlib import ExitStack, closing

@@ -1,7 +1,5 @@
 """A node refuses to start if its secret key is unsafe or invalid, with a one-line error that omits the secret."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable
 from functools import partial

@@ -1,7 +1,5 @@
 """Secret keys appear only in their own files, which other users cannot access. HTTP listens on loopback only."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Iterator
 from contextlib import closing

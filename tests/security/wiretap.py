@@ -1,7 +1,5 @@
 """A cluster whose links all pass through a relay that records traffic and can tamper with it."""
 
-from __future__ import annotations
-
 import threading
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping

@@ -4,8 +4,6 @@ Run it after a change of `es/replication` that should alter no behavior. It comp
 schedules with two and three servers and several values of `min_copies`. Exit status 1 if any schedule differs.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

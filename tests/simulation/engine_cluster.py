@@ -5,8 +5,6 @@ and requests are retried until answered. Servers crash, freeze, lose their disks
 engine stalls, and its replicas lag.
 """
 
-from __future__ import annotations
-
 import random
 from collections import deque
 from typing import Any

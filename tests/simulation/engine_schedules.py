@@ -3,8 +3,6 @@
 In every fourth schedule, the engine is restored from older copies.
 """
 
-from __future__ import annotations
-
 import time
 from concurrent.futures import ProcessPoolExecutor
 from typing import Final

@@ -1,7 +1,5 @@
 """A simulated cluster without load or faults."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from es.replication.timing import IDLE_AFTER_US, Timing

@@ -3,8 +3,6 @@
 Any change to the simulator's random draws invalidates the seeds. `aulario sim --mutants --seeds 1000` finds new ones.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from es.testing.directed_schedules import DIRECTED

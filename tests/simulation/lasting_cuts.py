@@ -4,8 +4,6 @@ A core is the witness and `min_copies` servers, one of them in sync, with all li
 of two servers, in either or both directions, and the cuts of three servers that are symmetric or spare a core of two.
 """
 
-from __future__ import annotations
-
 import random
 import time
 from collections import Counter

@@ -1,7 +1,5 @@
 """Run `aulario sim` in the test process."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

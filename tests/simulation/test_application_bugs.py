@@ -1,7 +1,5 @@
 """The simulator reports application bugs that a real server would survive silently or reveal only after a restart."""
 
-from __future__ import annotations
-
 import pytest
 
 from es.replication.effects import ApplicationFailed, Refusal

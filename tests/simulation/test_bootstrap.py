@@ -1,7 +1,5 @@
 """Machines that join, crash and join again in random order never give two primaries or lose an event (R18)."""
 
-from __future__ import annotations
-
 import random
 from collections import Counter
 

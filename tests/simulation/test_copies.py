@@ -3,8 +3,6 @@
 `play` also checks every invariant, and that all servers are in sync again once the faults end.
 """
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """The simulator's coverage of role transitions and fault kinds."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """`aulario sim` leaves no worker process behind when it is interrupted or killed."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

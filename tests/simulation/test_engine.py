@@ -3,8 +3,6 @@
 For long runs: `python -m tests.simulation.engine_schedules`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The effects of simulated faults on a process's inputs and replies."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

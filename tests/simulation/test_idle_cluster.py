@@ -1,7 +1,5 @@
 """An idle cluster sends fewer messages, but survives the same pauses and fails over as quickly (R9)."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import pytest

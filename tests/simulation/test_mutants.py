@@ -1,7 +1,5 @@
 """Mutation tests: with one rule disabled, a known schedule must fail."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from inspect import isfunction

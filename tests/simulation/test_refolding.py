@@ -1,7 +1,5 @@
 """Invariant I8: after a simulation, each node's state must equal a replay of the log entries that it has applied."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

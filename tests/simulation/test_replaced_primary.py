@@ -1,7 +1,5 @@
 """A primary that has been replaced gives no final answer from its uncommitted state."""
 
-from __future__ import annotations
-
 import runpy
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The simulated clients send every type of request, and each of them succeeds."""
 
-from __future__ import annotations
-
 import pytest
 
 from es.machine import Accepted

@@ -1,7 +1,5 @@
 """A fixed set of simulated schedules. For more, run `aulario sim --seeds N`."""
 
-from __future__ import annotations
-
 from typing import get_args
 
 import pytest

@@ -1,7 +1,5 @@
 """A failing schedule is shrunk to a short trace, which the printed command reproduces."""
 
-from __future__ import annotations
-
 import math
 import shlex
 from functools import cache

@@ -1,7 +1,5 @@
 """The output and exit status of `aulario sim`."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

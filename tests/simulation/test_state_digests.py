@@ -1,7 +1,5 @@
 """Under simulated faults, servers hash their state at the same log positions and report no false mismatch."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable
 from functools import partial

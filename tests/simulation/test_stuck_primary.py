@@ -1,7 +1,5 @@
 """Connected servers replace a primary that is stuck, but not one that is busy or that they could not outdo (R21)."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

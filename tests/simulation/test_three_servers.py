@@ -1,7 +1,5 @@
 """Three servers keep the invariants while one, two or all of them fail at a time."""
 
-from __future__ import annotations
-
 import pytest
 
 from es.replication.timing import Timing

@@ -3,8 +3,6 @@
 The fault injector of `aulario sim` is built for two servers. With three, `min_copies` healthy servers are enough.
 """
 
-from __future__ import annotations
-
 import random
 import time
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """Run the schedules of `aulario sim` on a pair with `min_copies = 2`, and check every invariant and the model."""
 
-from __future__ import annotations
-
 import time
 from dataclasses import replace
 from unittest.mock import patch

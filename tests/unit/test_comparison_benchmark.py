@@ -1,7 +1,5 @@
 """The checks and the processor accounting of `python -m tests.bench.comparison`."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -4,8 +4,6 @@ A field is named by its label, or by a CSS selector that starts with `#` or `[`.
 their text or a part of it. A name or selector must match exactly one element, and whitespace in text is collapsed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing
 from email.message import Message

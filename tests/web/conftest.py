@@ -4,8 +4,6 @@ The cluster runs in the test process, unless the module sets `CLUSTER` to the op
 the environment variables of either kind. See `tests.configured_rooms` for `HAS_CONFIGURED_ROOMS`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 

@@ -3,8 +3,6 @@
 The process reads the names from stdin, and logs the users out when stdin closes.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import subprocess

@@ -1,7 +1,5 @@
 """A cluster with two published terms and a gap between them. It is Wednesday, October 14, 2026."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path

@@ -4,8 +4,6 @@ The threads run the same functions as the processes of `aulario up`, on real por
 tests that kill a process need `tests.process.running_cluster`.
 """
 
-from __future__ import annotations
-
 import gc
 import os
 import signal

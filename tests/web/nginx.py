@@ -1,7 +1,5 @@
 """A real nginx in front of the pages, with the configurations in docs/nginx."""
 
-from __future__ import annotations
-
 import grp
 import os
 import shutil

@@ -1,7 +1,5 @@
 """A real oauth2-proxy with the configuration in docs/nginx."""
 
-from __future__ import annotations
-
 import os
 import secrets
 import shutil

@@ -1,7 +1,5 @@
 """A small OpenID Connect provider with the authorization code flow. Its sign-in page has a link for each account."""
 
-from __future__ import annotations
-
 import json
 import secrets
 import time

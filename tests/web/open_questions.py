@@ -1,7 +1,5 @@
 """A term whose list has changed in ways that an import cannot apply. It works with a `Site` or an `Api`."""
 
-from __future__ import annotations
-
 from tests.process.running_cluster import aulario
 
 HEADER = "Faculty,Course,Section,Students,Hours,Room\n"

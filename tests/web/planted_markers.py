@@ -1,7 +1,5 @@
 """A cluster whose log has a distinct marker in every personal field, and the people and tokens that read it."""
 
-from __future__ import annotations
-
 import re
 from uuid import uuid4
 

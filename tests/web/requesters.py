@@ -1,7 +1,5 @@
 """A cluster behind the university's sign-in, where every unlisted user is a requester."""
 
-from __future__ import annotations
-
 import socket
 from contextlib import contextmanager
 from http.client import HTTPConnection

@@ -1,7 +1,5 @@
 """A cluster's pages and commands as tests use them, with an HTTP client or a browser."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Sign-in links, the form for dismissing a request and the public timetable in a browser, on a stopped cluster."""
 
-from __future__ import annotations
-
 import pytest
 from playwright.sync_api import expect
 

@@ -1,7 +1,5 @@
 """/pedir: a request is allocated exactly once, even if the form is sent twice (R5, R6, R11, R23)."""
 
-from __future__ import annotations
-
 import re
 from uuid import uuid4
 

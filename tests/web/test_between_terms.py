@@ -1,7 +1,5 @@
 """Today and Import courses after the current term has ended."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.web.two_terms import SETTINGS as SETTINGS

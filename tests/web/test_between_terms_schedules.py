@@ -1,7 +1,5 @@
 """Schedules and their addresses follow the calendar, and show a year's bookings and closures on every date."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from urllib.parse import urlencode, urlsplit
 

@@ -1,7 +1,5 @@
 """Book a room with the short form, and change its meetings from its page."""
 
-from __future__ import annotations
-
 from copy import copy
 
 import pytest

@@ -1,7 +1,5 @@
 """Book a room for dates in another term, between terms or across them, and for a class."""
 
-from __future__ import annotations
-
 from urllib.parse import urlencode
 from uuid import uuid4
 

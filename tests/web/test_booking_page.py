@@ -1,7 +1,5 @@
 """A booking's page: editing, restoring meetings, taking offers, and what coordinators and searches see."""
 
-from __future__ import annotations
-
 import json
 from itertools import count
 

@@ -1,7 +1,5 @@
 """Calendar applications accept a changed event only if its SEQUENCE rises."""
 
-from __future__ import annotations
-
 import re
 
 from icalendar import Calendar

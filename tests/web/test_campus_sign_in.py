@@ -1,7 +1,5 @@
 """Sign-in through the university's proxy, which alone may identify users (R8)."""
 
-from __future__ import annotations
-
 import os
 import ssl
 from base64 import b64encode

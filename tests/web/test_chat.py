@@ -1,7 +1,5 @@
 """The chat pages with several users in one browser, and the announcements of allocations."""
 
-from __future__ import annotations
-
 import json
 import re
 import signal

@@ -1,7 +1,5 @@
 """Students find a class's exams and make-up classes, and the registrar sees whom publishing or a break affects."""
 
-from __future__ import annotations
-
 from urllib.parse import urlencode
 
 import pytest

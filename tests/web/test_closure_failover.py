@@ -1,7 +1,5 @@
 """A closure across terms whose primary is killed between two steps."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

@@ -1,7 +1,5 @@
 """Closures that go beyond their term, or concern several terms, on the pages and the command line."""
 
-from __future__ import annotations
-
 import json
 from datetime import date
 from urllib.request import ProxyHandler, Request, build_opener

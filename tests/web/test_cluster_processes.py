@@ -1,7 +1,5 @@
 """Pages that need the processes of `aulario up`: its sign-in link and a failover."""
 
-from __future__ import annotations
-
 import signal
 
 from playwright.sync_api import expect

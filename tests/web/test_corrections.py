@@ -1,7 +1,5 @@
 """An operator corrects a term by choosing rooms on the room map."""
 
-from __future__ import annotations
-
 import re
 from io import BytesIO
 

@@ -1,7 +1,5 @@
 """The day grid and the dated week in a browser: layout, keyboard, live updates and accessibility."""
 
-from __future__ import annotations
-
 import pytest
 from playwright.sync_api import expect
 

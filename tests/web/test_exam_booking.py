@@ -1,7 +1,5 @@
 """Book an exam that fits in no single room."""
 
-from __future__ import annotations
-
 import re
 from copy import copy
 

@@ -1,7 +1,5 @@
 """Pages of a new cluster, in which no other test has booked."""
 
-from __future__ import annotations
-
 from tests.api.client import Api
 from tests.api.writing import Writer
 from tests.web.client import Upload

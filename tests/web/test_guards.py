@@ -1,7 +1,5 @@
 """Cross-site protection and handling of invalid input (R10, R11)."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterator
 from http.client import HTTPConnection

@@ -1,7 +1,5 @@
 """Meanings of values on the import page and in the command, which share their answers through the log."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from hashlib import sha256

@@ -1,7 +1,5 @@
 """The clock of the cluster in the test process."""
 
-from __future__ import annotations
-
 from tests.web.in_process import in_process_cluster
 from tests.web.site import Site
 

@@ -1,7 +1,5 @@
 """Instructors of some of a class's meetings, on the pages. It is Monday, 24 August 2026, at 10:00."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.process.running_cluster import aulario

@@ -1,7 +1,5 @@
 """An undo belongs to a person, and leaves alone the meetings that have ended since the change."""
 
-from __future__ import annotations
-
 import os
 import re
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """Keeping a list's rooms needs no second reading."""
 
-from __future__ import annotations
-
 from unittest.mock import patch
 
 import pytest

@@ -1,7 +1,5 @@
 """/registro: the room map after any event, and the signature status (R25, R26)."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """/registro: the form that selects events."""
 
-from __future__ import annotations
-
 import pytest
 from playwright.sync_api import expect
 

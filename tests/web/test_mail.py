@@ -1,7 +1,5 @@
 """The web interface sends the notices of a running cluster to a real SMTP server."""
 
-from __future__ import annotations
-
 import itertools
 import threading
 from datetime import date

@@ -1,7 +1,5 @@
 """/aulas with the maximum number of rooms (R12)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

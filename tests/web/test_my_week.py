@@ -1,7 +1,5 @@
 """A lecturer's own classes, on the pages and in their feed. It is Monday, 24 August 2026, at 10:00."""
 
-from __future__ import annotations
-
 from itertools import count
 from typing import NamedTuple
 

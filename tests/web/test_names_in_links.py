@@ -1,7 +1,5 @@
 """Names with characters that have a meaning in URLs."""
 
-from __future__ import annotations
-
 from urllib.parse import parse_qs, urlencode, urlsplit
 
 from tests.web.client import Upload

@@ -1,7 +1,5 @@
 """Offers for a denied section: their preview and undo, and rooms that are too small."""
 
-from __future__ import annotations
-
 import os
 
 import pytest

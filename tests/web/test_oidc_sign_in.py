@@ -1,7 +1,5 @@
 """The university's sign-in with a real nginx, oauth2-proxy and OIDC provider, configured as in the manual."""
 
-from __future__ import annotations
-
 import os
 from contextlib import closing
 from pathlib import Path

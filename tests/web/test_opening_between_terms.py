@@ -1,7 +1,5 @@
 """An operator opens the time between terms, and coordinators and lecturers book it."""
 
-from __future__ import annotations
-
 from urllib.parse import urlencode
 from uuid import uuid4
 

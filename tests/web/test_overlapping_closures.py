@@ -1,7 +1,5 @@
 """A room that is closed twice for overlapping dates and reopened early, and closures between terms on the pages."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.web.two_terms import SETTINGS as SETTINGS

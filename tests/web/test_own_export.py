@@ -1,7 +1,5 @@
 """Upload a term's own exports."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.web.client import Upload

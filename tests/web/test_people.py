@@ -1,7 +1,5 @@
 """People's roles and removal, with `aulario people` and on the page *People*."""
 
-from __future__ import annotations
-
 import pytest
 
 from ops.cluster.grants.model import TOKEN, AccessGrant, hash_secret, now_us

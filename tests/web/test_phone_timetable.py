@@ -1,7 +1,5 @@
 """The first pages on a phone, and the search for a free room. It is Tuesday, 13 October 2026, at 10:22."""
 
-from __future__ import annotations
-
 import pytest
 from playwright.sync_api import expect
 

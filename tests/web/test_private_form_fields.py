@@ -1,7 +1,5 @@
 """The booking form keeps a note through every redirect, but never puts it in a URL."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

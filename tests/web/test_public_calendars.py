@@ -1,7 +1,5 @@
 """A public calendar is a subscription: its events are revised in place, and reveal only visible changes."""
 
-from __future__ import annotations
-
 import pytest
 from icalendar import Calendar
 

@@ -1,7 +1,5 @@
 """The public timetable shows titles, times and rooms, and leads to nothing else."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from functools import partial

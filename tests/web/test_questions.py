@@ -1,7 +1,5 @@
 """Rows that an import did not apply are answered on the start page, on a booking's page, or in the preview."""
 
-from __future__ import annotations
-
 from uuid import uuid4
 
 import pytest

@@ -1,7 +1,5 @@
 """A registrar's recurring tasks: opening a term, finding an import, cancelling, closing a room and creating tokens."""
 
-from __future__ import annotations
-
 from hashlib import sha256
 from itertools import count
 

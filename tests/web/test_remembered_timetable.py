@@ -1,7 +1,5 @@
 """A student's timetable in a phone's browser, which remembers its address."""
 
-from __future__ import annotations
-
 import pytest
 from playwright.sync_api import expect
 

@@ -1,7 +1,5 @@
 """Who is a requester, and which routes answer one."""
 
-from __future__ import annotations
-
 import pytest
 
 from ops.errors import USAGE

@@ -1,7 +1,5 @@
 """/solicitudes: pending proposals come first, and each request has a timeline (R15, R16)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

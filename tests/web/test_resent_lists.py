@@ -1,7 +1,5 @@
 """Upload a list again, with sections that are divided, missing or too large."""
 
-from __future__ import annotations
-
 from uuid import uuid4
 
 import pytest

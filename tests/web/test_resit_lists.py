@@ -1,7 +1,5 @@
 """Lists of exams whose dates lie outside the term for which they are uploaded."""
 
-from __future__ import annotations
-
 import pytest
 
 from ops.lab.scratch_directory import find_free_base_port

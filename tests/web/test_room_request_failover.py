@@ -1,7 +1,5 @@
 """A lecturer's request and its approval in a browser, with the primary killed in between."""
 
-from __future__ import annotations
-
 from playwright.sync_api import expect
 
 from tests.web.in_process import NOW

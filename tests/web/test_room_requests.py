@@ -1,7 +1,5 @@
 """Lecturers ask for rooms and coordinators answer, on the pages. It is Monday, 24 August 2026, at 10:00."""
 
-from __future__ import annotations
-
 from itertools import count
 from uuid import uuid4
 

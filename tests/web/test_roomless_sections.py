@@ -1,7 +1,5 @@
 """Students see an imported section without a room once, however often the registrar tries to find it one."""
 
-from __future__ import annotations
-
 import pytest
 from icalendar import Calendar
 

@@ -1,7 +1,5 @@
 """/aulas: the live room map, and each room's current and earlier holders (R12 to R14)."""
 
-from __future__ import annotations
-
 import base64
 import re
 from itertools import combinations

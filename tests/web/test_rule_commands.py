@@ -1,7 +1,5 @@
 """`aulario term rules`, `today`, `approve` and `reject` against a running cluster."""
 
-from __future__ import annotations
-
 from concurrent.futures import ThreadPoolExecutor
 from uuid import uuid4
 

@@ -1,7 +1,5 @@
 """Layout, accessibility and translation of every screen, in both languages, themes and widths (R29 to R31)."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 from collections.abc import Iterator, Mapping

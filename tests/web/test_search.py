@@ -1,7 +1,5 @@
 """The search in the header, for staff, requesters and visitors, and the public calendar file."""
 
-from __future__ import annotations
-
 from urllib.parse import urlencode
 
 import pytest

@@ -1,7 +1,5 @@
 """Sign-in links, sessions, and the pages for signed-out users (R7, R9)."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """The preview offers the other rooms to a section that names several at once, but was booked in one."""
 
-from __future__ import annotations
-
 from tests.web.client import Upload
 
 HAS_CONFIGURED_ROOMS = True

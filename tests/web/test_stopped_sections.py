@@ -1,7 +1,5 @@
 """The upload page explains why a section is stopped, and lets a person apply its rows anyway."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.web.client import Upload

@@ -1,7 +1,5 @@
 """A student collects sections in one public week, without an account or JavaScript."""
 
-from __future__ import annotations
-
 import pytest
 
 from projections.rooms.commands import Amendment, Release

@@ -1,7 +1,5 @@
 """Swap the rooms of two classes from the forms that move one."""
 
-from __future__ import annotations
-
 from itertools import count
 
 import pytest

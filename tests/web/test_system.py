@@ -2,8 +2,6 @@
 data is stale (R4).
 """
 
-from __future__ import annotations
-
 import re
 import signal
 from concurrent.futures import ThreadPoolExecutor

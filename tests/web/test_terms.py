@@ -1,7 +1,5 @@
 """A registrar's tasks on the pages: importing rooms, releasing rooms and closing a term."""
 
-from __future__ import annotations
-
 import re
 from io import BytesIO
 from pathlib import Path

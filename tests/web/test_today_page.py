@@ -1,7 +1,5 @@
 """Today shows today, in a term and between terms, and `aulario today` lists the same decisions."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.web.requesters import COORDINATOR, OPERATOR, TERM, ProxyClient, ask_through_api, proxied_site

@@ -1,7 +1,5 @@
 """Every route, download, feed and stream shows each kind of reader exactly the personal data that the manual lists."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The preview asks what doubtful numbers of weeks count, and says when rows take the whole week."""
 
-from __future__ import annotations
-
 from itertools import count
 
 import pytest

@@ -1,7 +1,5 @@
 """Importing requests from a spreadsheet: the preview, and idempotent sending."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

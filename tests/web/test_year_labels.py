@@ -1,7 +1,5 @@
 """Pages call a year "Between terms". Only addresses, hidden fields and the log's events have its name."""
 
-from __future__ import annotations
-
 import re
 from urllib.parse import urlencode
 

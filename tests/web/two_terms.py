@@ -1,7 +1,5 @@
 """A cluster with Fall and Spring, and a gap between them. Years concern every term, so tests cannot share one."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import contextmanager
 from urllib.parse import urlencode

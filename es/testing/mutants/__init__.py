@@ -7,8 +7,6 @@ patches methods while it is applied:
         schedule.run(…)
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager
 from types import FunctionType

@@ -3,8 +3,6 @@
 See `es.testing.mutants` for how mutants are applied.
 """
 
-from __future__ import annotations
-
 from es.replication.bootstrap import Bootstrap
 from es.replication.messages import Register, sorted_members
 from es.testing.mutants import Mutant

@@ -1,7 +1,5 @@
 """Internal: deliberate bugs (mutants) in the guards that let a backup take over without waiting (R5, R7)."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from es.replication.backup import BackupRole

@@ -3,8 +3,6 @@
 See `es.testing.mutants` for how mutants are applied.
 """
 
-from __future__ import annotations
-
 from es.codec import Batch
 from es.replication.backup import BackupRole
 from es.replication.batch_chain import BatchChain

@@ -3,8 +3,6 @@
 See `es.testing.mutants` for how mutants are applied.
 """
 
-from __future__ import annotations
-
 from es.replication.clock_reading import ClockReading
 from es.replication.messages import Leaving, Member, Message
 from es.replication.primary import PrimaryRole

@@ -1,7 +1,5 @@
 """Internal: deliberate bugs (mutants) in the rule that replaces a stuck primary (R21)."""
 
-from __future__ import annotations
-
 from es.replication.backup import BackupRole
 from es.replication.stuck_primary import StuckPrimaryDetector
 from es.testing.mutants import Mutant

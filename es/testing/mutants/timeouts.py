@@ -3,8 +3,6 @@
 See `es.testing.mutants` for how mutants are applied.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from es.replication.backup import BackupRole

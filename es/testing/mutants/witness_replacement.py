@@ -3,8 +3,6 @@
 See `es.testing.mutants` for how mutants are applied.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Default ports and directories of a cluster that runs on one host."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from string import ascii_lowercase

@@ -4,8 +4,6 @@
 (`tcp://127.0.0.1:5555`), HTTP endpoints are URLs, and `data` is an absolute directory path.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, fields, replace
 from ipaddress import ip_address

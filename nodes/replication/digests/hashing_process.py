@@ -4,8 +4,6 @@ The child has a copy-on-write image of the state and none of the server's other 
 locks during the fork, so the child never logs, uses ZeroMQ or LMDB, or runs finalizers.
 """
 
-from __future__ import annotations
-
 import mmap
 import os
 import signal

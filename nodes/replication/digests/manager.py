@@ -4,8 +4,6 @@ A mismatch never stops a server: two servers cannot tell which of them is right,
 outage.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Sequence
 from contextlib import suppress

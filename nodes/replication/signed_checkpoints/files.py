@@ -9,8 +9,6 @@ they may be outdated or end in a partial record. That is no evidence of tamperin
 provide such evidence.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable
 from pathlib import Path

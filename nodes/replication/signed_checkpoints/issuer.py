@@ -4,8 +4,6 @@ The server must call `on_committed` for every `Committed` effect, `on_message` f
 `on_turn` several times per second, and must send the messages that these methods return.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from shlex import quote

@@ -8,8 +8,6 @@ A stored checkpoint is valid only while its signing key is allowed. One signed w
 stays until a newer one replaces it, because the key may be allowed again.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Decide when a server signs a checkpoint. This module does no I/O."""
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 from es.log.base import EMPTY, LogHead

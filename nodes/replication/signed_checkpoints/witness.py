@@ -1,7 +1,5 @@
 """Store every server's checkpoints on the witness, and send them back to a server when it reconnects."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Final
 

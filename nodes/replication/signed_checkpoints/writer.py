@@ -1,7 +1,5 @@
 """Write checkpoints in a background thread, so that a hung disk cannot block the event loop (replication rule R9)."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Decide when a quiet server writes its snapshots early, so that listings replay few events."""
 
-from __future__ import annotations
-
 from typing import Final
 
 QUIET_S: Final = 2.0

@@ -1,7 +1,5 @@
 """Read and write the snapshots in a server's data directory: one file per projection, in `snapshots/`."""
 
-from __future__ import annotations
-
 import os
 import time
 from pathlib import Path

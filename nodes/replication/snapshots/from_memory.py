@@ -4,8 +4,6 @@ That saves starting an interpreter and rebuilding the state from the log. The ch
 read models from a buffer of recent batches.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Sequence
 from typing import Final

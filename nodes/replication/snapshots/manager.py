@@ -7,8 +7,6 @@ fork that has hashed the state (`from_memory`). If it cannot, a new interpreter 
 While the server is writing to its log, either uses at most a tenth of a processor.
 """
 
-from __future__ import annotations
-
 import os
 import pickle
 import subprocess

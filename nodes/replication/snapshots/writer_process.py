@@ -4,8 +4,6 @@ It computes them from the log, and is used whenever they cannot be written from 
 It reads a pickled `SnapshotJob` from standard input.
 """
 
-from __future__ import annotations
-
 import pickle
 import sys
 from collections.abc import Sequence
@@ -43,7 +41,7 @@ def write_snapshots(job: SnapshotJob) -> None:
             projection = deepcopy(empty)
             try:
                 job.files.restore(projection, log, compare=isinstance(projection, Fold))
-            except (SnapshotUnusable, RestoreFailed):
+            except SnapshotUnusable, RestoreFailed:
                 projection = empty
             catch_up(projection, log, commit_seq)
             # Servers restart from the state's snapshot, so an incomplete `restore` would break all of them.

@@ -1,7 +1,5 @@
 """Internal: the operating system account that the log names for a command."""
 
-from __future__ import annotations
-
 import getpass
 import os
 
@@ -13,6 +11,6 @@ def invoking_user_name() -> Attribution:
     """Return the account that runs this command, or that ran `sudo` for it."""
     try:
         name = os.environ.get("SUDO_USER") or getpass.getuser()
-    except (KeyError, OSError):  # a container may run under an id without a name
+    except KeyError, OSError:  # a container may run under an id without a name
         return Attribution()
     return Attribution(name, COMMAND) if is_name(name) else Attribution()

@@ -1,7 +1,5 @@
 """Internal: one message to the primary, from its first attempt until its result. This module does no I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final, TypeAlias
 

@@ -1,7 +1,5 @@
 """Internal: send calls in order on one link to each server, and retry each until it has a result."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 from nodes.rooms import principals

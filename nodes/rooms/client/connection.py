@@ -4,8 +4,6 @@ A background thread owns the sockets. Requests share one channel, so they travel
 A request takes another channel only if its transaction id is in use on the first.
 """
 
-from __future__ import annotations
-
 import os
 from collections import deque
 from collections.abc import Iterable, Mapping, Sequence

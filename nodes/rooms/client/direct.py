@@ -1,7 +1,5 @@
 """Internal: a cluster's client. It adds heartbeats, key changes and bookings to a connection to the primary."""
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from collections.abc import Callable, Iterable
 from functools import cached_property, partial

@@ -1,7 +1,5 @@
 """Internal: ask the primary for its position, a receipt that covers everything confirmed before the question."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import suppress

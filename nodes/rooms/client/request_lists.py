@@ -1,7 +1,5 @@
 """Internal: send a list of requests for rooms, with the same results as if they were sent one by one."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial

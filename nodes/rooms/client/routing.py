@@ -1,9 +1,7 @@
 """Internal: choose the key, the path and the attribution of a message. This module does no I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.principals import OPERATOR, Principal
@@ -11,8 +9,6 @@ from nodes.rooms.wire.messages import ProgramRequest, ServerRequest
 from projections.rooms.commands import Answer, Reserve
 from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 from projections.rooms.domain.attribution import Attribution
-
-_Message = TypeVar("_Message", bound=ServerRequest | ProgramRequest)
 
 
 class SenderIdentity(NamedTuple):
@@ -40,9 +36,9 @@ def key_for_primary(
     return caller.operator if (term or config.current_term) in config.logged.terms_with_rules else None
 
 
-def address(
-    config: ClusterConfig, caller: SenderIdentity, role: Principal, message: _Message
-) -> tuple[Principal, _Message]:
+def address[Message: ServerRequest | ProgramRequest](
+    config: ClusterConfig, caller: SenderIdentity, role: Principal, message: Message
+) -> tuple[Principal, Message]:
     """Return the key for a message in this role, and the message with the attribution that the key may claim."""
     key = caller.key or role
     attribution = caller.person if caller.key or key.kind == "operator" else Attribution()

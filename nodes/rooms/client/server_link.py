@@ -1,7 +1,5 @@
 """Internal: a client's socket to one server, and the replies that may still arrive on it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Final
 

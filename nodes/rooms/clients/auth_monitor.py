@@ -5,8 +5,6 @@ But libzmq's events and the kernel's byte count show that the server proved its 
 that happens twice, the key was rejected and no request was delivered.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from contextlib import suppress

@@ -7,8 +7,6 @@ An unanswered request is sent again on the same socket, which libzmq reconnects 
 sockets would discard the handshakes in progress and add as many new ones, so that none might ever finish.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable
 from typing import Final, NamedTuple

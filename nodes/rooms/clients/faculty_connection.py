@@ -1,7 +1,5 @@
 """A program's connection for many requests in flight, which sends them in arrays if the faculty supports that."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

@@ -4,8 +4,6 @@ An exception raised while a socket is being created or closed would leak the soc
 would then block forever.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

@@ -1,7 +1,5 @@
 """Check that every port of a cluster rejects a client with an unknown key (requirement CP11)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from typing import Final, NamedTuple

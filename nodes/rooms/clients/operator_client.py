@@ -1,7 +1,5 @@
 """Send a request directly to the servers: release rooms, administer a term, or change the directory."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import closing
 from typing import NamedTuple, TypeAlias, overload

@@ -4,8 +4,6 @@ This client uses one connection per faculty, because a faculty receives the requ
 which they were sent. `SendQueue` decides which requests may be in flight together.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial

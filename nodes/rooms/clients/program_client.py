@@ -1,7 +1,5 @@
 """Client for an academic program: send a request to its faculty and wait, with an adaptive timeout (requirement A3)."""
 
-from __future__ import annotations
-
 from random import Random
 from typing import Final, NamedTuple
 from uuid import uuid4

@@ -1,7 +1,5 @@
 """Send a program's request to its faculty once, on a new connection, and wait for the reply."""
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 import zmq

@@ -1,7 +1,5 @@
 """Record the results that load-test clients receive, for later comparison with the log."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ Order decides who gets a room, and different faculties' connections have no comm
 times never overlap cannot affect each other, so only overlapping ones must reach the server in the order of the list.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Callable, Iterable, Sequence
 from datetime import date

@@ -6,8 +6,6 @@ with the same transaction id. A refusal that retrying cannot change stops the wh
 The load runs in its own thread, and its results can be read at any time.
 """
 
-from __future__ import annotations
-
 import contextlib
 import random
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The asynchronous messaging pattern (requirement A4): one persistent DEALER socket per server."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Final
 

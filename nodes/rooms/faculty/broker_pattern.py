@@ -1,7 +1,5 @@
 """The load-balancing broker pattern (requirement A4): a new REQ socket for each transaction."""
 
-from __future__ import annotations
-
 import errno
 from functools import partial
 from typing import Final

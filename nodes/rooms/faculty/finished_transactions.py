@@ -1,7 +1,5 @@
 """Remember recently finished transactions, so that a faculty can handle reused transaction ids."""
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from typing import Final, NamedTuple
 

@@ -3,8 +3,6 @@
 The two messaging patterns differ only in the uplink, which sends messages to the servers.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from functools import partial

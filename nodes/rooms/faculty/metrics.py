@@ -3,8 +3,6 @@
 The event loop updates plain integers. The exporter's thread only reads them, and builds the metrics at each scrape.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, HistogramMetricFamily

@@ -1,7 +1,5 @@
 """Run one or more faculties in one event loop, each with its own ports, keys, files and HTTP address."""
 
-from __future__ import annotations
-
 import signal
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final, NamedTuple

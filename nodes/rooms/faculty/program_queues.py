@@ -5,11 +5,9 @@ rest here. A request's timeout starts only in the core, so one that waited here 
 requests of an array are admitted and limited one by one, like separate messages. This module does no I/O.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterator
 from dataclasses import dataclass
-from typing import Any, Final, Generic, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import RateLimits
@@ -37,12 +35,12 @@ HEAVY_REQUESTS_MAX: Final = {"async": 2, "lbb": 1}
 WAIT_US_MAX: Final = 5_000_000
 """How long a request may be queued before it gets BUSY: half of a faculty's default response timeout."""
 
-S = TypeVar("S", bound=Hashable)
-"""A session: the connection on which a program waits for its result. Treated as opaque here."""
 
+class ReplyRoute[S: Hashable](NamedTuple):
+    """A program's return address: its connection, encoding and identity, and whether it expects arrays.
 
-class ReplyRoute(NamedTuple, Generic[S]):
-    """A program's return address: its connection, encoding and identity, and whether it expects arrays."""
+    `S` is the type of a session: the connection on which a program waits for its result. It is opaque here.
+    """
 
     session: S
     encoding: Encoding
@@ -51,7 +49,7 @@ class ReplyRoute(NamedTuple, Generic[S]):
 
 
 @dataclass(slots=True)
-class _QueuedPayload(Generic[S]):
+class _QueuedPayload[S: Hashable]:
     """A request or an array of requests. `route`, `requests` and `remaining` are set when it is decoded."""
 
     session: S
@@ -66,7 +64,7 @@ class _QueuedPayload(Generic[S]):
     remaining: int = 0
 
 
-class ProgramQueues(Generic[S]):
+class ProgramQueues[S: Hashable]:
     """Queue programs' requests between a faculty's socket and its core.
 
     `ignored` counts dropped and malformed messages by reason, and `refused_count` those whose program's queue was full.

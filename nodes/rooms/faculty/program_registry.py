@@ -8,8 +8,6 @@ quadratic, so in format 2 the document may be followed by one line `[id, name]` 
 these lines into the document when it starts.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import secrets

@@ -3,8 +3,6 @@
 The Prometheus histogram counts from the start of the process, so it cannot tell which requests are recent.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Final
 

@@ -4,10 +4,8 @@ These classes implement `Uplink` without I/O. Subclasses add sockets (async_patt
 virtual network.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
-from typing import Final, Generic, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from nodes.rooms import wire
 from nodes.transport.encoding import ARRAY_NODES_MAX, Encoding, pack_payloads
@@ -18,9 +16,6 @@ CONNECTIONS_MAX: Final = 128
 
 Each connection takes two of the faculty's OWN_DESCRIPTORS (nodes.transport.connection_limits).
 """
-
-C = TypeVar("C")
-"""The subclass's connection type."""
 
 
 class PersistentConnections(ABC):
@@ -67,14 +62,16 @@ class PersistentConnections(ABC):
                     del self._unsent_messages[transaction_id]
 
 
-class _TransactionConnection(NamedTuple, Generic[C]):
+class _TransactionConnection[C](NamedTuple):
     server: str
     handle: C
     awaits_reply: bool
 
 
-class PerRequestConnections(ABC, Generic[C]):
+class PerRequestConnections[C](ABC):
     """The load-balancing broker pattern: a connection for each transaction, at most `connections_max` at one time.
+
+    `C` is the subclass's connection type.
 
     A connection strictly alternates requests and responses. A transaction's request and its answer to the proposal
     normally share one; a retry closes it and opens a new one to the active server.

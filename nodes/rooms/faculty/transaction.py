@@ -1,7 +1,5 @@
 """The state of a transaction in flight at a faculty."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from es.replication.clock_reading import ClockReading

@@ -1,7 +1,5 @@
 """Detect servers that do not respond at their configured addresses, because they are down or the address is wrong."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 

@@ -4,8 +4,6 @@ A killed import cannot record its failure. So an import first stores an UNFINISH
 file of its own until it ends. That status counts once the lock file is there but no longer locked.
 """
 
-from __future__ import annotations
-
 import fcntl
 import os
 import time
@@ -96,7 +94,7 @@ def _ordered_after(status: ImportStatus, stored: Iterable[ImportStatus]) -> Impo
 def _read(data: Path) -> _Content:
     try:
         return msgspec.json.decode((data / IMPORT_STATUS_FILE).read_bytes(), type=_Content)
-    except (OSError, ValueError, msgspec.DecodeError):
+    except OSError, ValueError, msgspec.DecodeError:
         return _Content(1, [], {})
 
 

@@ -1,7 +1,5 @@
 """Internal: summarize the statuses of all lists as the background job `import`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Final
 

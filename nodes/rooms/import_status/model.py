@@ -1,7 +1,5 @@
 """Internal: the outcome of a list's latest unattended import, and which earlier outcomes it replaces."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from enum import StrEnum
 from operator import attrgetter

@@ -4,8 +4,6 @@ An import writes only to its own machine. With the copies, every machine shows i
 failure on another, as behind a load balancer.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path

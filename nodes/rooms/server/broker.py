@@ -5,8 +5,6 @@ jobs have priority, and large jobs leave one worker free for them. If a worker d
 retried on other workers.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -4,8 +4,6 @@ A worker decodes and validates client requests and encodes the server's replies.
 worker can handle any step of a transaction, and losing one costs only a retry.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from typing import Any

@@ -3,8 +3,6 @@
 The event loop updates plain integers. The exporter's thread only reads them, and builds the metrics at each scrape.
 """
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping

@@ -1,10 +1,8 @@
 """State of a client payload while the server processes it, and the outbox for its replies."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterator
 from functools import partial
-from typing import Any, Generic, Protocol, TypeAlias, TypeVar
+from typing import Any, Protocol
 
 from es.replication.clock_reading import ClockReading
 from nodes.keys.principals import Principal
@@ -14,9 +12,6 @@ from nodes.rooms.server.write_latencies import WriteKind
 from nodes.rooms.wire.schema import RegistrarAnswer
 from nodes.transport.encoding import Encoding, Payload, pack_payloads
 from projections.rooms.commands import Days, Proposal
-
-S = TypeVar("S", bound=Hashable)
-"""Session type: the connection on which a payload arrived and its replies are sent. The core only compares sessions."""
 
 
 class WorkerPool(Protocol):
@@ -36,8 +31,10 @@ class WorkerPool(Protocol):
     def encode(self, encoding: str, answers: list[tuple[Any, ...]], done: Callable[..., None]) -> None: ...
 
 
-class ClientExchange(Generic[S]):
+class ClientExchange[S: Hashable]:
     """One client payload, its reply destination and the replies collected so far.
+
+    `S` is the type of a session: the connection on which a payload arrived. The core only compares sessions.
 
     A REQ peer receives all replies in a single payload. A large `payload` is held without copying. After
     `set_messages`, `messages` iterates over the messages that have not been processed yet.
@@ -83,7 +80,7 @@ class ClientExchange(Generic[S]):
         return messages
 
 
-Waiter: TypeAlias = tuple[ClientExchange[S], int | None, str, str, Days | None, WriteKind | None]
+type Waiter[S: Hashable] = tuple[ClientExchange[S], int | None, str, str, Days | None, WriteKind | None]
 """Context submitted with a command and returned by the replica with its answer.
 
 The fields are the exchange, the faculty id, the transaction stage (or administrative operation), the transaction id,
@@ -91,7 +88,7 @@ the days that the reply repeats, and the kind of write, for its latency.
 """
 
 
-class Outbox(Generic[S]):
+class Outbox[S: Hashable]:
     """Collect the replies of one loop iteration.
 
     Replies to a session that sends arrays are joined into arrays. Workers encode the replies to REQ peers, or to all

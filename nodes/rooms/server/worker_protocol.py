@@ -9,8 +9,6 @@ Jobs dispatched together share one multipart message, and so do their results. A
 tag (its class name) followed by its fields. These are not validated again, because both ends run the same code.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import starmap
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Internal: the primary's time for each write, by operation and by kind of client."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """The field types of term dates (FEC), of limited corrections, amendments and dismissals (COR), and of substitutes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 

@@ -1,7 +1,5 @@
 """The message that changes the directory (wire type DIR), and the formats of its changes."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any, Final
@@ -111,7 +109,7 @@ def _is_time_zone(value: Any) -> bool:
     try:
         # Files such as `localtime` and `posix/…` load too, but differ between machines.
         return type(value) is str and ZoneInfo(value).key[0].isupper()
-    except (ValueError, OSError, ZoneInfoNotFoundError):
+    except ValueError, OSError, ZoneInfoNotFoundError:
         return False
 
 

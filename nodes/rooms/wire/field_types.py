@@ -1,7 +1,5 @@
 """Validate and convert the values of the rooms protocol: counts, room ids, meeting times, reasons and room lists."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from functools import lru_cache
 from typing import Annotated, Any, Final, Literal, NamedTuple

@@ -4,8 +4,6 @@ A loop over a table of fields would take twice as long as this straight-line cod
 the declarations, never data from a message.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 

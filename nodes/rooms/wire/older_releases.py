@@ -4,8 +4,6 @@ It ignores them. Where that would destroy or over-book something, the message is
 (`needs_new_release`). Otherwise the reply shows what was understood (`ignored_fields`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The types of request that a server accepts. Decoding, authorization, workers and metrics all read this table."""
 
-from __future__ import annotations
-
 from typing import Any, Final, NamedTuple
 
 from nodes.rooms.wire.messages import (

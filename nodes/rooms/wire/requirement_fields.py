@@ -5,8 +5,6 @@ its dates inside `horario`, which they refuse unless it is a list. A reply has t
 faculties and clients must be able to read it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from functools import partial
 from itertools import chain

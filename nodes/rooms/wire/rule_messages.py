@@ -1,7 +1,5 @@
 """The message that sets the rules of a term (wire type REG)."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from nodes.rooms.wire.field_types import ATTRIBUTION, HOURS

@@ -1,7 +1,5 @@
 """A cause of a fault, with its next step."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from typing import NamedTuple
 

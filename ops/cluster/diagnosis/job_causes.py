@@ -1,7 +1,5 @@
 """Internal: warnings about background jobs that fail or are overdue."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Internal: fetch the status that a command needs for a diagnosis."""
 
-from __future__ import annotations
-
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path

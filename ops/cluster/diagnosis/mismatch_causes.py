@@ -1,7 +1,5 @@
 """Causes that are differences between machines: revoked or unknown keys, settings, and an unfinished upgrade."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Collect the facts for a diagnosis, and derive the state of replication from them."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Iterable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """Causes on one machine or between two: ports, disks, certificates, names, missing processes and blocked links."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Causes that remain when all processes run and reach each other: lost data, different states, waits and clocks."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 

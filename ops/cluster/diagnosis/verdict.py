@@ -1,7 +1,5 @@
 """Turn observations into one verdict and the independent causes, each with its next step."""
 
-from __future__ import annotations
-
 import tomllib
 from collections.abc import Container, Mapping
 from functools import cache

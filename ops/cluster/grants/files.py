@@ -10,8 +10,6 @@
 Until a cluster is activated, these files are its only record of grants, and earlier releases can read the first four.
 """
 
-from __future__ import annotations
-
 import fcntl
 import os
 from collections.abc import Iterator, Mapping
@@ -65,7 +63,7 @@ class GrantFiles:
                 subject=fields["kind"] if kind == FEED else "",
                 creator=unquote(fields.get("creator", "")),
             )
-        except (KeyError, ValueError):
+        except KeyError, ValueError:
             raise malformed_key_error(path, f"it does not describe a {kind}; delete it") from None
         with suppress(FileNotFoundError):
             return grant._replace(used_us=os.stat(f"{path}.used").st_mtime_ns // 1_000)

@@ -1,7 +1,5 @@
 """Read the grants in a local copy of the directory, and send changes to the primary."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from uuid import uuid4
 

@@ -1,7 +1,5 @@
 """A grant, as pages and commands see it."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping
 from hashlib import sha256

@@ -4,8 +4,6 @@ A change is sent to the primary and also written to a file, so that it applies o
 `forward_to_primary` sends what the primary did not confirm, and deletes each file once the local log has its contents.
 """
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Collection, Sequence
 from contextlib import suppress

@@ -13,8 +13,6 @@ It never has a server's or the witness's data directory, so a bundle that is use
 look like the original (replication rule R18).
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 import zipfile

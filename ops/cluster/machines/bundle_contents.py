@@ -1,7 +1,5 @@
 """Collect the configuration, keys and program ids that belong in each machine's bundle."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Generate `prometheus.yml`, with every process of a cluster as a scrape target."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 from operator import attrgetter

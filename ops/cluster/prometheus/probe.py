@@ -1,7 +1,5 @@
 """Internal: the Prometheus job that probes a cluster's public address through the blackbox exporter."""
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 from urllib.parse import SplitResult, urlsplit
 

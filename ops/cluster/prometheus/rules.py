@@ -1,7 +1,5 @@
 """Read the rule files in grafana/prometheus and adapt them to a scrape interval."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Final

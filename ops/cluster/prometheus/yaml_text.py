@@ -1,7 +1,5 @@
 """A minimal YAML writer: block style, with strings quoted as in JSON."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TypeAlias

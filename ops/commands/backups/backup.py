@@ -3,8 +3,6 @@
 `ops.log.backup_directory` describes the files in a backup.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import time

@@ -3,8 +3,6 @@
 The keys file has the format of a bundle. It holds `replacement.json` and the new public keys, and no secret.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from tempfile import TemporaryDirectory

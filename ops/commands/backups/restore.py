@@ -1,7 +1,5 @@
 """`aulario restore`: create a new cluster from a backup, and a bundle for each of its machines."""
 
-from __future__ import annotations
-
 import os
 import secrets
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """`aulario chat group` and `aulario chat person`: manage groups, people and memberships."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Container, Mapping, Sequence
 from difflib import get_close_matches

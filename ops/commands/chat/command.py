@@ -1,7 +1,5 @@
 """The `aulario chat` command group, and the commands that run chat services."""
 
-from __future__ import annotations
-
 import time
 from typing import Any
 

@@ -1,10 +1,8 @@
 """Shared code of the chat commands: argument parsing, and turning failed requests into exit statuses."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Coroutine, Sequence
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import click
 
@@ -17,8 +15,6 @@ from ops.chat.bootstrap import OPERATOR, ChatLocation
 from ops.errors import REFUSED, UNREACHABLE, OperationError
 
 WITHIN_S: Final = 10.0
-
-Found = TypeVar("Found")
 
 
 def parse_person_name(text: str) -> str:
@@ -35,7 +31,7 @@ def parse_person_name(text: str) -> str:
 person_argument = click.argument("name", type=parse_person_name)
 
 
-def run_chat_coroutine(coroutine: Coroutine[Any, Any, Found]) -> Found:
+def run_chat_coroutine[Found](coroutine: Coroutine[Any, Any, Found]) -> Found:
     """Run a coroutine and return its result. If a chat request fails, exit with its error code and reason."""
     try:
         return asyncio.run(coroutine)

@@ -1,7 +1,5 @@
 """`aulario chat trace`: print the stored messages of one group or of all groups."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import UTC, datetime
 from pathlib import Path

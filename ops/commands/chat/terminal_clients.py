@@ -1,7 +1,5 @@
 """Terminal chat clients: `aulario chat user`, `aulario chat censor` and `aulario chat advertise`."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import AsyncIterator, Awaitable, Callable

@@ -1,7 +1,5 @@
 """`aulario init` and `aulario config`: create, show and validate a configuration."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from dataclasses import asdict, replace

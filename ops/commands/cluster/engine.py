@@ -1,7 +1,5 @@
 """`aulario engine`: store the log in a NATS JetStream stream."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from typing import TYPE_CHECKING, Final

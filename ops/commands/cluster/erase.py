@@ -1,7 +1,5 @@
 """Internal: `aulario erase`, which carries out erasure orders on one machine."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Grants as commands use them, with the directory read from this machine's log."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from es.log.lmdb_log import has_log

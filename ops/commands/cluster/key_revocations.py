@@ -1,7 +1,5 @@
 """Record the revocation of keys in the log, and report its effect."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple
@@ -44,7 +42,7 @@ def log_key_revocations(
         return LoggedRevocation()
     try:
         log = open_grant_log(config)
-    except (LogError, OperationError):  # the key is already revoked, so the web interface must still forward that
+    except LogError, OperationError:  # the key is already revoked, so the web interface must still forward that
         log = None
     store = GrantStore(config, directory, log or GrantLog(config))
     if is_principal_revoked(config.keys, owner):

@@ -1,7 +1,5 @@
 """`aulario keys`: manage the keys on this host and the list of allowed keys."""
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Iterable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """`aulario metrics`: run the metrics gateway."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import click

@@ -1,7 +1,5 @@
 """Name the next command for someone who starts a cluster's processes by hand."""
 
-from __future__ import annotations
-
 from nodes.config.cluster import ROOMS, ClusterConfig
 from ops.cluster.status_polling import fetch_status
 from ops.config.command_lines import pasteable_command

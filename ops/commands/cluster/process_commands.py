@@ -1,7 +1,5 @@
 """`aulario server`, `witness` and `faculty`: run a single cluster process in the foreground."""
 
-from __future__ import annotations
-
 import os
 from dataclasses import replace
 from pathlib import Path

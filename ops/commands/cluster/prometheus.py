@@ -1,7 +1,5 @@
 """`aulario prometheus`: replace this process with a Prometheus that monitors a cluster."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex
@@ -75,7 +73,7 @@ def is_ready(config: ClusterConfig) -> bool:
     except HTTPError as response:  # Prometheus is still starting
         response.close()
         return False
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False
     return bool(targets) and all(target["health"] != "unknown" for target in targets)
 

@@ -1,7 +1,5 @@
 """`aulario replace-witness`: prepare the cluster directory for a machine that replaces the witness's machine."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import click

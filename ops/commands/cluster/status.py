@@ -1,7 +1,5 @@
 """`aulario status`: show the current state of every process of a cluster."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Container, Iterator, Mapping, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`aulario switchover`: hand the primary role over to another server."""
 
-from __future__ import annotations
-
 import os
 import re
 import signal

@@ -1,14 +1,12 @@
 """`aulario log`: read the event log of a running or stopped cluster, a data directory or a backup."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from functools import cache, partial, update_wrapper
 from itertools import chain, islice
 from pathlib import Path
-from typing import Any, TypeAlias, TypeVar
+from typing import Any
 
 import click
 
@@ -21,7 +19,6 @@ from ops.commands.log.options import LOG_DIRECTORY, criteria_options, log_option
 from ops.commands.log.queries import open_log_source
 from ops.commands.log.replica_tailer import ReplicaTailer
 from ops.commands.log.verify import checkpoint, verify
-from ops.commands.terminal.options import Command
 from ops.commands.terminal.output import output_option, print_rows
 from ops.commands.terminal.streams import sleep_while_stdout_open
 from ops.commands.terminal.wrapping import echo, terminal_width
@@ -46,9 +43,7 @@ TAIL_EVENTS_MAX = 100_000
 PORTION_EVENTS = 1_000
 """The number of events that the child process sends per message."""
 
-_Event = TypeVar("_Event")
-_Convert: TypeAlias = Callable[[EventExporter, Batch], Iterator[_Event]]
-_Chunk = TypeVar("_Chunk")
+type _Convert[Event] = Callable[[EventExporter, Batch], Iterator[Event]]
 
 _readable_option = click.option(
     "--readable", is_flag=True, help="Describe events as the Log page does. Implied by xlsx and by a filtered table."
@@ -123,7 +118,7 @@ def tail(
             print_events(source.data_dir, list(chain.from_iterable(chunks)))
 
 
-def _add_event_range_arguments(command: Command) -> Command:
+def _add_event_range_arguments[Command: Callable[..., Any]](command: Command) -> Command:
     """Add the arguments [DATA_DIR] SEQ [LAST_SEQ], which click cannot parse because the first is optional."""
 
     def call_with_event_range(*, arguments: tuple[str, ...], **options: Any) -> Any:
@@ -228,9 +223,9 @@ def _print_selected_events(
         _print_as_json_or_csv(source.data_dir, partial(selected_events.export_matches, matches), output)
 
 
-def _read_latest_events(
-    source: LogSource, lines: int, follow: bool, convert: _Convert[_Event]
-) -> Iterator[Sequence[_Event] | None]:
+def _read_latest_events[Event](
+    source: LogSource, lines: int, follow: bool, convert: _Convert[Event]
+) -> Iterator[Sequence[Event] | None]:
     """Yield the log's most recent committed events in chunks.
 
     With `follow`, keep yielding new events as they are committed. None is yielded at every poll, so that the caller can
@@ -254,7 +249,7 @@ def _read_latest_events(
                 yield tuple(convert(exporter, batch))
 
 
-def _yield_while_stdout_open(chunks: Iterable[_Chunk | None]) -> Iterator[_Chunk]:
+def _yield_while_stdout_open[Chunk](chunks: Iterable[Chunk | None]) -> Iterator[Chunk]:
     """Pass on chunks of output. At each None, raise StdoutWriteFailed if stdout's reader has closed it."""
     for chunk in chunks:
         if chunk is None:
@@ -263,9 +258,9 @@ def _yield_while_stdout_open(chunks: Iterable[_Chunk | None]) -> Iterator[_Chunk
             yield chunk
 
 
-def _read_event_range(
-    source: LogSource, first_seq: int, last_seq: int | None, convert: _Convert[_Event]
-) -> Iterator[Sequence[_Event]]:
+def _read_event_range[Event](
+    source: LogSource, first_seq: int, last_seq: int | None, convert: _Convert[Event]
+) -> Iterator[Sequence[Event]]:
     """Yield the committed events from `first_seq` to `last_seq` (None for the end) in chunks.
 
     The log is read from the start, because room names come from earlier events. Raise OperationError if `last_seq` is
@@ -287,7 +282,7 @@ def _read_event_range(
             yield chunk
 
 
-def _build_exporter(source: LogSource, convert: _Convert[_Event]) -> EventExporter:
+def _build_exporter[Event](source: LogSource, convert: _Convert[Event]) -> EventExporter:
     """Only a terminal's table describes bookings, so other output does not pay for loading their history."""
     if convert is _export_batch_rows or terminal_width() is None:
         return EventExporter()
@@ -296,9 +291,9 @@ def _build_exporter(source: LogSource, convert: _Convert[_Event]) -> EventExport
     return StepExporter(replay_committed_events(source.data_dir, empty_history(), source.replicated_seq))
 
 
-def _convert_events(
-    exporter: EventExporter, batches: Iterable[Batch], first_seq: int, convert: _Convert[_Event]
-) -> Iterator[_Event]:
+def _convert_events[Event](
+    exporter: EventExporter, batches: Iterable[Batch], first_seq: int, convert: _Convert[Event]
+) -> Iterator[Event]:
     """Yield the events from `first_seq` on, converted by `convert`."""
     for batch in batches:
         if batch.last_seq < first_seq:

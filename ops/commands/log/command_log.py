@@ -1,7 +1,5 @@
 """Internal: share one `LocalLog` among the steps of a command, so that it replays the log only once."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import click

@@ -1,7 +1,5 @@
 """Summarize exported events as table rows."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Print events as a table, for `aulario log tail` and `aulario log show`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final

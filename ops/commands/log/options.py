@@ -1,8 +1,7 @@
 """The arguments and options that select a log, a point in it, and its events."""
 
-from __future__ import annotations
-
 import os
+from collections.abc import Callable
 from contextlib import suppress
 from functools import update_wrapper
 from pathlib import Path
@@ -13,7 +12,7 @@ from click.core import ParameterSource
 
 from es.errors import LogError
 from nodes.config.cluster import ConfigError
-from ops.commands.terminal.options import DATE, NAME, Command, cluster_options
+from ops.commands.terminal.options import DATE, NAME, cluster_options
 from ops.config.cluster_options import ClusterOptions
 from ops.config.directory import config_in_force
 from ops.errors import OperationError
@@ -94,7 +93,7 @@ _OPTIONS: Final = (
 )
 
 
-def criteria_options(command: Command) -> Command:
+def criteria_options[Command: Callable[..., Any]](command: Command) -> Command:
     """Add the filter options to a command, passed together as the parameter `criteria`."""
 
     def call_with_criteria(*arguments: Any, **options: Any) -> Any:
@@ -107,12 +106,12 @@ def criteria_options(command: Command) -> Command:
     return wrapper  # type: ignore[no-any-return]
 
 
-def log_options(command: Command) -> Command:
+def log_options[Command: Callable[..., Any]](command: Command) -> Command:
     """Add the argument DATA_DIR and the options `--dir` and `--config`, passed together as the parameter `cluster`."""
     return click.argument("data_dir", type=LOG_DIRECTORY, required=False)(log_options_without_argument(command))
 
 
-def log_options_without_argument(command: Command) -> Command:
+def log_options_without_argument[Command: Callable[..., Any]](command: Command) -> Command:
     """Like `log_options`, for a command that parses DATA_DIR itself and passes it as `data_dir`."""
 
     def call_with_cluster(*arguments: Any, cluster: ClusterOptions, **options: Any) -> Any:

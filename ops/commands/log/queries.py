@@ -1,7 +1,5 @@
 """Read a log for a command, and print which log was read and whether it may be outdated or incomplete."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from functools import partial

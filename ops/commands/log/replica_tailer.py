@@ -1,7 +1,5 @@
 """Internal: follow the logs of several servers as one, so that `log tail --follow` continues after a failover."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterable, Iterator
 from functools import partial

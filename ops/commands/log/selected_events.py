@@ -1,7 +1,5 @@
 """Internal: read the events that meet `EventCriteria`, as exported events or as readable rows."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import closing
 from itertools import chain, islice

@@ -1,7 +1,5 @@
 """Export events together with what they changed for a booking, for a terminal's table."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """`aulario log verify` and `aulario log checkpoint`: verify a log, and print a checkpoint for later verification."""
 
-from __future__ import annotations
-
 import os
 from functools import partial
 from pathlib import Path

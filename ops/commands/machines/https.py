@@ -1,7 +1,5 @@
 """Add the certificate of `--certificate` and `--key` to a new or restored cluster."""
 
-from __future__ import annotations
-
 import socket
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -58,5 +56,5 @@ def _name_for_host(certificate: Certificate, host: str) -> str | None:
 def _resolve(host: str) -> set[str]:
     try:
         return set(socket.gethostbyname_ex(host)[2])
-    except (OSError, UnicodeError):
+    except OSError, UnicodeError:
         return set()

@@ -1,7 +1,5 @@
 """`aulario join`: create this machine's cluster directory from its bundle."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`aulario init --machine`: write the bundles of a new cluster on several machines."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

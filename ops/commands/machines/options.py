@@ -1,7 +1,5 @@
 """The options `--machine`, `--certificate` and `--key` of `aulario init` and `aulario restore`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from ipaddress import IPv4Address

@@ -1,7 +1,5 @@
 """Send or dry-run a planned correction or release, and print the result."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple, NoReturn
 from uuid import uuid4

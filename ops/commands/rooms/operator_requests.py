@@ -1,7 +1,5 @@
 """Send an operator's command to the servers and print the reply."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple, TypeAlias

@@ -1,7 +1,5 @@
 """Internal: `aulario people`, which manages the people in the log."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import IO, TYPE_CHECKING, Final

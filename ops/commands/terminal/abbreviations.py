@@ -1,7 +1,5 @@
 """Abbreviate UUIDs and hashes in a terminal, and expand the abbreviations that users type."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 from itertools import pairwise

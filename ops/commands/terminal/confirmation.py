@@ -1,7 +1,5 @@
 """Confirmation prompts and the `--yes` option."""
 
-from __future__ import annotations
-
 import sys
 
 import click

@@ -1,7 +1,5 @@
 """Exit statuses, and the conversion of exceptions to error messages (docs/reference/commands.md)."""
 
-from __future__ import annotations
-
 import gc
 import sys
 from collections.abc import Callable

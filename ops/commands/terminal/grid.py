@@ -1,7 +1,5 @@
 """Print rows of text cells as a grid: at full width for a pipe, or wrapped to fit a terminal."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable, Sequence
 from itertools import chain, zip_longest

@@ -1,7 +1,5 @@
 """The layout of `--help` that all commands share."""
 
-from __future__ import annotations
-
 import inspect
 
 import click

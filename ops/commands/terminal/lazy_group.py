@@ -1,7 +1,5 @@
 """Lazy loading of click subcommands."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

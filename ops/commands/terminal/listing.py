@@ -9,8 +9,6 @@ Space is saved in this order:
 A note below the table reports hidden columns and truncated rows. A pipe gets every column in full.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_left
 from collections.abc import Collection, Iterable, Mapping, Sequence

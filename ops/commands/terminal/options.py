@@ -1,13 +1,11 @@
 """Options shared by several commands, and formatting of commands that users can paste into a shell."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable, Mapping
 from functools import update_wrapper
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import click
 from click.core import ParameterSource
@@ -20,8 +18,6 @@ from ops.errors import REFUSED, UNREACHABLE, ChildTerminated, OperationError, Pr
 
 if TYPE_CHECKING:
     from ops.lists.times.week_numbering import WeekNumbering
-
-Command = TypeVar("Command", bound=Callable[..., Any])
 
 
 class _NonEmptyPath(click.Path):
@@ -131,7 +127,7 @@ week_numbers_option = click.option(
 )
 
 
-def sheet_option(command: Command) -> Command:
+def sheet_option[Command: Callable[..., Any]](command: Command) -> Command:
     """Add `--sheet` and `--all-sheets`. The command receives both as `sheets`, in which `*` stands for the latter."""
 
     def store_all_sheets_flag(context: click.Context, _: click.Parameter, is_set: bool) -> None:
@@ -159,7 +155,7 @@ def sheet_option(command: Command) -> Command:
 DATE = click.DateTime(["%Y-%m-%d"])
 
 
-def cluster_options(command: Command) -> Command:
+def cluster_options[Command: Callable[..., Any]](command: Command) -> Command:
     """Add `--dir` and `--config` to a command, which receives them as the parameter `cluster`."""
 
     def call_with_cluster(
@@ -175,7 +171,7 @@ def cluster_options(command: Command) -> Command:
     return directory_option(config_option(wrapper))  # type: ignore[no-any-return]
 
 
-def process_options(command: Command) -> Command:
+def process_options[Command: Callable[..., Any]](command: Command) -> Command:
     """Add the options of long-running processes: configuration, logging and the parent process to exit with."""
     command = _exit_restartable_on_error(command)
     for option in reversed(
@@ -200,7 +196,7 @@ def process_options(command: Command) -> Command:
     return command
 
 
-def _exit_restartable_on_error(command: Command) -> Command:
+def _exit_restartable_on_error[Command: Callable[..., Any]](command: Command) -> Command:
     """Make a command exit with status 3 (UNREACHABLE) after a bug or system error, so that it is restarted.
 
     Status 1 (REFUSED) is reserved for failures that need an operator.
@@ -209,7 +205,7 @@ def _exit_restartable_on_error(command: Command) -> Command:
     def call_and_map_errors(*arguments: Any, **options: Any) -> Any:
         try:
             return command(*arguments, **options)
-        except (click.ClickException, click.Abort, click.exceptions.Exit, ChildTerminated):
+        except click.ClickException, click.Abort, click.exceptions.Exit, ChildTerminated:
             raise
         except Exception as error:
             known_ending = classify_error(error)

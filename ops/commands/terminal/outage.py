@@ -1,7 +1,5 @@
 """Internal: explain a request that was sent but not answered."""
 
-from __future__ import annotations
-
 from ops.cluster.outage_advice import describe_outage
 from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions

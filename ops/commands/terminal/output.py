@@ -1,11 +1,9 @@
 """Print results to stdout: a table for people, JSON or CSV for programs."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -26,11 +24,10 @@ if TYPE_CHECKING:
     from nodes.rooms.wire.schema import Receipt
 
 
-Command = TypeVar("Command", bound=Callable[..., Any])
 EMPTY_CELL = "-"
 
 
-def output_option(*formats: str) -> Callable[[Command], Command]:
+def output_option[Command: Callable[..., Any]](*formats: str) -> Callable[[Command], Command]:
     """Return the click option `-o`, which selects one of these output formats. The first is the default."""
     guarded = " In csv, text that starts with = + - or @ is prefixed with an apostrophe." if CSV in formats else ""
     return click.option(

@@ -1,7 +1,5 @@
 """Report the progress of a long command on stderr."""
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Callable, Iterator

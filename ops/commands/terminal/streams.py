@@ -1,7 +1,5 @@
 """Replacements for stdout and stderr that report failed writes and never write output twice."""
 
-from __future__ import annotations
-
 import io
 import os
 import select

@@ -1,7 +1,5 @@
 """Measure text, and wrap it to the width of the terminal."""
 
-from __future__ import annotations
-
 import os
 import re
 import sys

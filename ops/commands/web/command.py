@@ -1,7 +1,5 @@
 """`aulario web`: serve a cluster's web interface, and manage its sign-in links, API tokens and calendar feeds."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`aulario mail`: check the settings for mail."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from uuid import uuid4
 

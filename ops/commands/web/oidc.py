@@ -1,7 +1,5 @@
 """Internal: `aulario web oidc`, which checks the settings of OpenID Connect."""
 
-from __future__ import annotations
-
 from fnmatch import fnmatch
 from pathlib import Path
 from urllib.parse import urlsplit

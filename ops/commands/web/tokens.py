@@ -1,7 +1,5 @@
 """`aulario web token`: manage the tokens of the HTTP API."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import TYPE_CHECKING
 

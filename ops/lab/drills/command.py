@@ -1,7 +1,5 @@
 """`aulario drill`: inject a fault into a throwaway cluster under load, and measure its effect on clients."""
 
-from __future__ import annotations
-
 import math
 import random
 import secrets
@@ -10,7 +8,7 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
 from statistics import median
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 import click
 
@@ -70,10 +68,8 @@ PAUSES_TITLE: Final = (
 )
 RESTART_COLUMNS: Final = ("requests", "results", "lost", "duplicates", "unknown", "stale_results")
 
-Command = TypeVar("Command", bound=Callable[..., Any])
 
-
-def _add_drill_options(command: Command) -> Command:
+def _add_drill_options[Command: Callable[..., Any]](command: Command) -> Command:
     for option in (
         output_option(TABLE, JSON),
         click.option("--one-round-trip", is_flag=True, help="Accept proposals in advance, as new clusters do."),

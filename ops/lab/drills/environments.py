@@ -6,8 +6,6 @@ Links connect four network nodes (points): the hosts `a`, `b` and `c`, and the w
 on host c. A link is a directed (source, target) pair.
 """
 
-from __future__ import annotations
-
 import contextlib
 import socket
 from collections.abc import Callable, Collection, Iterator

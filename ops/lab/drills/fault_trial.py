@@ -1,7 +1,5 @@
 """Inject faults into a cluster under load and record what its clients observe."""
 
-from __future__ import annotations
-
 import random
 import time
 from collections.abc import Iterator, Sequence

@@ -4,8 +4,6 @@ A fault is an immutable value that names its target by role. Its `inject` contex
 that currently has that role, and reverts it on exit.
 """
 
-from __future__ import annotations
-
 import math
 import os
 import random
@@ -168,6 +166,6 @@ def is_process_alive(pid: int) -> bool:
     """
     try:
         status = Path(f"/proc/{pid}/status").read_bytes()
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return False
     return b"\nState:\tZ" not in status or b"\nThreads:\t1\n" not in status

@@ -1,7 +1,5 @@
 """The rolling-restart drill: restart each process with SIGTERM under load, one at a time."""
 
-from __future__ import annotations
-
 import random
 import time
 from collections import defaultdict

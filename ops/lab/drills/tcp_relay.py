@@ -1,7 +1,5 @@
 """A TCP proxy that simulates network failures in user space, without special privileges."""
 
-from __future__ import annotations
-
 import contextlib
 import socket
 import threading

@@ -1,7 +1,5 @@
 """A single-host test environment that routes the connections between nodes through TCP relays."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace

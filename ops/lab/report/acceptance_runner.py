@@ -1,7 +1,5 @@
 """Run the report's end-to-end acceptance tests (cases CP1 to CP6, CP9 and CP10) against a real cluster."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal

@@ -1,7 +1,5 @@
 """Compute the report's statistics as JSON-compatible data, from the request timings and the run's record."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict, replace

@@ -3,8 +3,6 @@
 The colors are the Okabe-Ito palette, which color-blind readers can distinguish. Lines also differ in dash pattern.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from html import escape

@@ -1,7 +1,5 @@
 """`aulario report`: measure request latencies, failover, resource usage and the acceptance cases."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import textwrap

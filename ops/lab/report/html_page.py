@@ -1,7 +1,5 @@
 """Render the report as one self-contained HTML file, with inline charts and no scripts or external resources."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from datetime import datetime
 from html import escape

@@ -1,7 +1,5 @@
 """Collect request timings from a running or stopped cluster, and cache them so that later reads are incremental."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from pathlib import Path
@@ -52,7 +50,7 @@ def _load_cached_latencies(path: Path, log: LmdbLog) -> LatencyReadModel:
     """Load the cached request latencies if they were computed from this log, and otherwise return an empty model."""
     try:
         model = LatencyReadModel.from_plain(json.loads(path.read_text(encoding="utf-8")))
-    except (OSError, ValueError, KeyError, TypeError):
+    except OSError, ValueError, KeyError, TypeError:
         return LatencyReadModel()
     seq = model.checkpoint.seq
     if seq == 0:

@@ -1,7 +1,5 @@
 """Drive a running cluster for the demo and the report: send program requests, and kill and restart servers."""
 
-from __future__ import annotations
-
 import os
 import signal
 from collections.abc import Callable, Iterable, Iterator, Sequence

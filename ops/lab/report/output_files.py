@@ -1,7 +1,5 @@
 """Write a report's output files: the HTML page, the JSON data and the CSV tables."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict

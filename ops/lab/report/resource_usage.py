@@ -1,7 +1,5 @@
 """Sample the CPU and memory usage of a cluster's processes from /proc in a background thread."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
@@ -102,7 +100,7 @@ def _read_cpu_and_memory(pid: int) -> tuple[int, int] | None:
     """Return a process's CPU ticks and resident bytes, or None if it has exited."""
     try:
         fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    except (OSError, UnicodeDecodeError):
+    except OSError, UnicodeDecodeError:
         return None
     if fields[_STATE] == "Z":
         return None

@@ -4,8 +4,6 @@ The file holds the term of each load round, the time at which a server was kille
 acceptance results. Timestamps are in µs since boot.
 """
 
-from __future__ import annotations
-
 import csv
 import json
 from collections.abc import Iterable, Mapping, Sequence

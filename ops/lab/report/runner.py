@@ -1,7 +1,5 @@
 """Execute a report run: start a new cluster, apply the loads and faults, and save the results."""
 
-from __future__ import annotations
-
 import os
 import platform
 import time

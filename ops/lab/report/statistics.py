@@ -1,7 +1,5 @@
 """Summary statistics of durations. Percentiles are computed from the raw timings by the nearest-rank method."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple
 

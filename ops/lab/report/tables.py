@@ -1,7 +1,5 @@
 """Build the report's localized tables, which are shared by the terminal, CSV and HTML output."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, Final, NamedTuple
 

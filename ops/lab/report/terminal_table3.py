@@ -1,7 +1,5 @@
 """Lay out Table 3 for a terminal. Its row labels are whole sentences, so they wrap beside the figures."""
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Sequence
 from itertools import zip_longest

@@ -1,7 +1,5 @@
 """Load the report's message catalogs, `data/report.LANGUAGE.toml`. All have the same keys and placeholders."""
 
-from __future__ import annotations
-
 import tomllib
 from collections.abc import Mapping
 from functools import cache

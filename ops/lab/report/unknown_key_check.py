@@ -1,7 +1,5 @@
 """Acceptance test: every listening socket rejects a client with an unknown key, and counts the attempt."""
 
-from __future__ import annotations
-
 import time
 from http.client import HTTPConnection, HTTPException
 from typing import Final
@@ -54,7 +52,7 @@ def fetch_rejection_counts(http: str) -> dict[str, int]:
     try:
         connection.request("GET", "/metrics")
         text = connection.getresponse().read().decode()
-    except (OSError, HTTPException, UnicodeDecodeError):
+    except OSError, HTTPException, UnicodeDecodeError:
         return {}
     finally:
         connection.close()

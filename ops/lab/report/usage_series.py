@@ -1,7 +1,5 @@
 """Aggregate resource samples into time series: one per server with its workers, the witness, and all faculties."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from itertools import pairwise
 from statistics import median

@@ -1,7 +1,5 @@
 """The report's workloads: latency measurement, a failover with requests in flight, and a stress test."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The scenarios of `aulario demo`. CP5, CP10 and CP11 run the same code as the report's acceptance cases."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Mapping
 from pathlib import Path

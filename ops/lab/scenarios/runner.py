@@ -1,7 +1,5 @@
 """Run one scenario on a new cluster and print its narration."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any

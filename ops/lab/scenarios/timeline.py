@@ -1,7 +1,5 @@
 """Narrate a scenario by merging the demo's own actions with the event log and the processes' log files."""
 
-from __future__ import annotations
-
 import json
 import time
 import tomllib

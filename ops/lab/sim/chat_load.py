@@ -3,8 +3,6 @@
 Every acknowledged change must be in the log, and the log must pass the chat registry's checker.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Sequence
 from typing import Any, Final

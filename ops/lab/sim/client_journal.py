@@ -1,7 +1,5 @@
 """Record the replies that simulated clients get for room requests, and check them against each other and the log."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from es.log.base import EventLog

@@ -1,7 +1,5 @@
 """Identify the code version, because a seed reproduces a schedule only with the same code."""
 
-from __future__ import annotations
-
 import subprocess
 from importlib.metadata import version
 from pathlib import Path
@@ -15,7 +13,7 @@ def code_revision() -> str:
         try:
             commit = _run_git("rev-parse", "--short=12", "HEAD")
             return f"{commit}+changes" if _run_git("status", "--porcelain") else commit
-        except (OSError, subprocess.SubprocessError):
+        except OSError, subprocess.SubprocessError:
             pass  # git is missing or cannot read the checkout: fall back to the package version
     return version("aulario")
 

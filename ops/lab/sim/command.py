@@ -1,7 +1,5 @@
 """`aulario sim`: run seeded schedules and, if one fails, shrink it and print how to replay it."""
 
-from __future__ import annotations
-
 import os
 import time
 from typing import Any, Final

@@ -5,8 +5,6 @@ They raise the format level after the first round, and then also release and rei
 In a term with rules, they race to answer each other's requests. They also bind and remove the same person.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Generator
 from datetime import timedelta
@@ -50,7 +48,7 @@ from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_rules import EVERYONE, REQUESTER_ROLE
 from projections.rooms.events import faculty_actor
 
-Script: TypeAlias = Generator[Any, Result, None]
+Script: TypeAlias = Generator[Any, Result]
 """Yields an interface's commands, and receives the first definite answer to each."""
 
 ADDED_FACULTY = FACULTIES + 1

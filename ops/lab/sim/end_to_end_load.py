@@ -4,8 +4,6 @@ Faculties use both messaging patterns, asynchronous and broker. All processes ru
 real encoded messages.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 from dataclasses import dataclass

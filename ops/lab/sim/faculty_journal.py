@@ -1,7 +1,5 @@
 """Record the messages of simulated programs and faculties, and check that each reply is the same at every hop."""
 
-from __future__ import annotations
-
 from typing import Any, TypeAlias
 
 from es.log.base import EventLog

@@ -1,7 +1,5 @@
 """Find the hand-written scenarios and the first random seed that detect each deliberate bug (mutant)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NamedTuple
 

@@ -4,8 +4,6 @@ An operator replaces catalogs, changes term dates, closes rooms, and moves and a
 requests. Operator commands are retried and duplicated too.
 """
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any, Final
 

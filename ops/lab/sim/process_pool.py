@@ -1,7 +1,5 @@
 """A process pool that returns results in order and bounds the number of queued tasks."""
 
-from __future__ import annotations
-
 import gc
 import os
 import signal
@@ -10,7 +8,7 @@ from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future, ProcessPoolExecutor
 from contextlib import contextmanager
 from multiprocessing import active_children, get_context
-from typing import Any, TypeVar
+from typing import Any
 
 from nodes.process.parent_death import die_with_parent
 
@@ -22,8 +20,6 @@ TERMINATION_SIGNALS = (signal.SIGINT, signal.SIGTERM)
 _fork = get_context("fork")
 """Workers exit when their parent does, so they must be forked from this process and not from a fork server."""
 
-Result = TypeVar("Result")
-
 
 class ProcessPool:
     """Run tasks in `jobs` worker processes, or in this process if `executor` is None."""
@@ -32,7 +28,7 @@ class ProcessPool:
         self._executor = executor
         self._in_flight_max = TASKS_PER_PROCESS * jobs
 
-    def map_in_order(self, call: Callable[..., Result], tasks: Iterable[tuple[Any, ...]]) -> Iterator[Result]:
+    def map_in_order[Result](self, call: Callable[..., Result], tasks: Iterable[tuple[Any, ...]]) -> Iterator[Result]:
         """Yield `call(*task)` for each task, in order. `tasks` is consumed only as capacity becomes available."""
         if self._executor is None:
             yield from (call(*task) for task in tasks)

@@ -1,7 +1,5 @@
 """Print simulator results as text or as a JSON `RunSeriesSummary`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -4,8 +4,6 @@ Each client runs one transaction at a time, retries on the other node, and also 
 requests. Every reply is checked against the earlier ones.
 """
 
-from __future__ import annotations
-
 import random
 from dataclasses import dataclass
 from typing import Any

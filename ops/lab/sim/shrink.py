@@ -1,7 +1,5 @@
 """Shrink a failing schedule by removing faults for as long as it violates the same invariant."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from typing import NamedTuple

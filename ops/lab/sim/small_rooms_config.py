@@ -1,7 +1,5 @@
 """A tiny configuration of the rooms application, so that simulations exhaust its rooms and limits."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 
 from es.machine import has_short_deadlines

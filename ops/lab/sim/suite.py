@@ -1,7 +1,5 @@
 """The simulation suite: the hand-written (directed) schedules, followed by every workload at every seed."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial

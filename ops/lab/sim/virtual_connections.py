@@ -4,8 +4,6 @@ Messages on one connection arrive in order and are never duplicated. A message c
 breaks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

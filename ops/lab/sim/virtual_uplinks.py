@@ -3,8 +3,6 @@
 On the virtual network, a connection is just a route name.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

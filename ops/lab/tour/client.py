@@ -1,7 +1,5 @@
 """Send the tour's messages to its cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

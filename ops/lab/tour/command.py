@@ -1,7 +1,5 @@
 """`aulario tour`: run a throwaway cluster with an invented term until Ctrl-C."""
 
-from __future__ import annotations
-
 import math
 import os
 import shutil

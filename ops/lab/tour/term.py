@@ -1,7 +1,5 @@
 """The invented term of the tour: its rooms, and the messages that fill them. It uses no clock or socket."""
 
-from __future__ import annotations
-
 import random
 import tomllib
 from collections import Counter

@@ -1,7 +1,5 @@
 """The tour's traffic: short bookings of the library's rooms, which are released in turn. It uses no clock or socket."""
 
-from __future__ import annotations
-
 import random
 from collections import deque
 from datetime import date

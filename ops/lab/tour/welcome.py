@@ -1,7 +1,5 @@
 """The text with which the tour introduces itself."""
 
-from __future__ import annotations
-
 import shlex
 import sys
 from collections.abc import Mapping

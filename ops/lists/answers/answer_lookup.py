@@ -1,7 +1,5 @@
 """Internal: find the kept answers of each faculty in a list, and merge them."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace

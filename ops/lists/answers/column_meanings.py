@@ -1,7 +1,5 @@
 """Internal: apply the meanings of values to the rows of a table."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

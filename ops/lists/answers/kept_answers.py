@@ -1,7 +1,5 @@
 """Internal: read a list with the answers that the log keeps for its columns and faculties."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace

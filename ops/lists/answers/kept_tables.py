@@ -1,7 +1,5 @@
 """Internal: read a list through its kept table of columns, and name its rows as earlier tables did."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

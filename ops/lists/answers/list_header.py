@@ -1,7 +1,5 @@
 """Internal: match a list's columns with those of the earlier lists whose answers the log keeps."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from hashlib import sha256

@@ -1,7 +1,5 @@
 """Internal: the meanings that a user can give to a value."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple, Protocol

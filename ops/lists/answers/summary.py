@@ -1,7 +1,5 @@
 """Internal: the table of a file's columns, with the values that an import ignores, takes as marks, or cannot read."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from itertools import islice
 from typing import Final, NamedTuple

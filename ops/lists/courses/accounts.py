@@ -1,7 +1,5 @@
 """Internal: read the accounts of a request's instructors from the columns of its rows."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from ops.lists.courses.roomless_rows import is_undecided

@@ -1,7 +1,5 @@
 """Keep a section's rows apart as its bookings are."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Mapping, Sequence
 

@@ -3,8 +3,6 @@
 Sections with the same meeting times are cross-listed if a column says so, or if the file lists the same room for them.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import replace

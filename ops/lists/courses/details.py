@@ -1,7 +1,5 @@
 """Read a request's details, such as its title and instructor, from the columns of its rows."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import lru_cache
 from typing import Final

@@ -4,8 +4,6 @@ They are read as weeks of the term, so that an unchanged row still finds its boo
 bookings shows which of them are new or changed, and must be left out.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Take the largest of a row's enrollments, and report numbers in unused columns that may be enrollments."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from functools import lru_cache

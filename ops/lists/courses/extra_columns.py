@@ -4,8 +4,6 @@ Rows are grouped, and transaction ids derived, as if these columns were ignored.
 list that they imported must still yield the same sections.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

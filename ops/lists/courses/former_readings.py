@@ -4,8 +4,6 @@ Those releases took calendar weeks for weeks of the term, added a row's dates to
 another term's export. A corrected row keeps its transaction id, and its former times lead it to its booking.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 

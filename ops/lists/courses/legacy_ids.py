@@ -5,8 +5,6 @@ columns of weekdays. Without a log to compare it with, only its id stops such a 
 list is sent again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from ops.lists.courses.sections import ImportedSection

@@ -1,7 +1,5 @@
 """Look up the rooms that a list names for its sections, in one column or as a building and a room."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cache
 

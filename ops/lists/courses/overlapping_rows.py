@@ -4,8 +4,6 @@
 divides rows that were merged although both their rooms and their instructors differ.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from datetime import date

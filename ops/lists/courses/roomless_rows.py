@@ -1,7 +1,5 @@
 """Recognize the rows that need no room: cancelled sections, online sections and sections without a time."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

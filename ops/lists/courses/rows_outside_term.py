@@ -1,7 +1,5 @@
 """Internal: find the rows whose single dates lie outside the term, as those of resits may."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import date
 from typing import NamedTuple

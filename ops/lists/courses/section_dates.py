@@ -4,8 +4,6 @@ Rows are merged, and transaction ids derived, by whole weeks, because earlier re
 The dates are added afterwards.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import date
 from typing import NamedTuple

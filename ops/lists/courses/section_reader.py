@@ -1,7 +1,5 @@
 """Internal: run the steps that turn the rows of a table with meeting times into sections."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Sequence

@@ -7,8 +7,6 @@ Rows are merged only if they agree in `values_without_times`, and in this order:
 3. Rows with similar weeks join their hours: `Mo 8-10` and `We 8-10`. This needs the complete weeks from step 2.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import chain, count
 from operator import attrgetter

@@ -8,8 +8,6 @@ section is read as before until its rooms or times change, or the user asks for 
 nothing by itself.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from itertools import combinations

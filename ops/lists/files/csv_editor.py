@@ -1,7 +1,5 @@
 """Set cells in a CSV file without changing the rest of its text."""
 
-from __future__ import annotations
-
 import re
 from codecs import BOM_UTF8, BOM_UTF16_BE, BOM_UTF16_LE
 from collections.abc import Iterator, Mapping

@@ -3,8 +3,6 @@
 Their messages are in the table `[lists.remarks]` of `ops/data/web.en.toml` and `web.es.toml`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple, Protocol
 

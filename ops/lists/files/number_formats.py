@@ -4,8 +4,6 @@ Supported formats consist of digit placeholders and literal text: `0.00`, `000`,
 separator is always a point and thousands are not grouped, because both depend on the viewer's locale.
 """
 
-from __future__ import annotations
-
 import re
 from decimal import ROUND_HALF_UP, Context, Decimal
 from typing import Final, NamedTuple

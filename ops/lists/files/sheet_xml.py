@@ -4,8 +4,6 @@ That is: hidden rows, error cells, number formats, merged cells (ODS only) and f
 formulas occur in files that a script generated and no spreadsheet program has saved since.
 """
 
-from __future__ import annotations
-
 import posixpath
 import re
 from collections.abc import Iterator, Mapping

@@ -4,8 +4,6 @@ Spreadsheet programs save CSV files in the local code page without recording whi
 not UTF-8 is detected.
 """
 
-from __future__ import annotations
-
 import codecs
 import csv
 import re
@@ -267,7 +265,7 @@ def _convert_to_utf8(data: bytes, charset: str) -> bytes:
     try:
         # As in browsers, Latin-1 means Windows-1252, which adds characters such as the euro sign.
         return data.decode(WESTERN if codecs.lookup(charset).name == "iso8859-1" else charset).encode()
-    except (LookupError, ValueError):
+    except LookupError, ValueError:
         return data
 
 

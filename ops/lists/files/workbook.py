@@ -3,8 +3,6 @@
 The subprocess runs this module: it reads the file from stdin and writes the sheets to stdout.
 """
 
-from __future__ import annotations
-
 import resource
 import subprocess
 import sys

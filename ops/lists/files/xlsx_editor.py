@@ -4,8 +4,6 @@ Libraries that load and save a whole workbook drop the results of formulas, whic
 they do not model.
 """
 
-from __future__ import annotations
-
 import posixpath
 import re
 import zlib

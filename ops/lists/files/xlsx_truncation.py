@@ -1,7 +1,5 @@
 """Shorten the sheets of an XLSX file, because the spreadsheet library always loads a whole sheet. Internal."""
 
-from __future__ import annotations
-
 import re
 from io import BytesIO
 from shutil import copyfileobj

@@ -1,7 +1,5 @@
 """Parse cell values, and normalize text for comparison without case or accents."""
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 from typing import Final

@@ -1,7 +1,5 @@
 """Refuse a file because of its columns, and show how they were read."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Final
 

@@ -1,13 +1,11 @@
 """Map columns to fields, using header titles in seven languages or an explicit `--columns` list."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import filterfalse, pairwise, zip_longest
 from operator import itemgetter
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from es.name_validation import clean_text
 from ops.lists.files.tables import Row, Table
@@ -119,8 +117,6 @@ _SHOWN_CHARS: Final = 80
 _NUMBER: Final = re.compile(r"[\d.,]+")
 _CODE: Final = re.compile(r"(\D*)(\d+)")
 
-_Result = TypeVar("_Result")
-
 
 class Column(NamedTuple):
     """A column's title and the field that it maps to.
@@ -164,12 +160,12 @@ def collapse_whitespace(cell: str) -> str:
     return text if text.isprintable() else " ".join(text.split())
 
 
-def cache_by_cells(indexes: Sequence[int], compute: Callable[[Row], _Result]) -> Callable[[Row], _Result]:
+def cache_by_cells[Result](indexes: Sequence[int], compute: Callable[[Row], Result]) -> Callable[[Row], Result]:
     """Cache a function that depends only on some cells of a row. Long lists repeat the same few times and dates."""
     cells_of = itemgetter(*indexes) if indexes else lambda _: None
-    results: dict[object, _Result] = {}
+    results: dict[object, Result] = {}
 
-    def cached(row: Row) -> _Result:
+    def cached(row: Row) -> Result:
         try:
             key = cells_of(row.cells)
         except IndexError:  # a short row

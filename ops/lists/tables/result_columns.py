@@ -1,7 +1,5 @@
 """The two columns that Aulario adds to a copy of an import file: write them, and read them back as preferences."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, NamedTuple
 

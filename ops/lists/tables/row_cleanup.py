@@ -1,7 +1,5 @@
 """Turn the rows of a table into records: normalize numbers, join merged rows and recognize totals."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final

@@ -1,7 +1,5 @@
 """Find the table in a file: its sheets, its header and the rows below."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from dataclasses import field as dataclass_field

@@ -3,8 +3,6 @@
 The most common languages have built-in day names, so that most files and typed times do not load Babel at all.
 """
 
-from __future__ import annotations
-
 import pickle
 import re
 from collections.abc import Iterable, Mapping, Sequence

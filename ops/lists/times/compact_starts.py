@@ -3,8 +3,6 @@
 Such a number may also be a year or a code, so it is a time only with a duration, in a column that the user chose.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import replace

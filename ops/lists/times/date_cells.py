@@ -1,7 +1,5 @@
 """Read the dates of a table's rows, from date columns and from times such as `2026-09-07 10:00`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

@@ -3,8 +3,6 @@
 A date that is overlooked turns an exam into a weekly class, so a date that is not used is always reported.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator
 from contextlib import suppress

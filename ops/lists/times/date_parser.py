@@ -1,7 +1,5 @@
 """Parse dates such as `2026-09-07`, `7.9.2026`, `7 de septiembre de 2026` or `Friday, Nov. 06`."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Parse the length of a meeting whose row gives only its start: `90`, `1:30`, `1.5 hours` or `1h 30m`."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

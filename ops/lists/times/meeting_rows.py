@@ -4,8 +4,6 @@ Times may be in one column, in several, or in one column per weekday. A row that
 `row_weeks` decides in which weeks the row meets.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import date

@@ -12,8 +12,6 @@ A value that means weeks limits the result further. Dates are used only if the t
 contains it is week 1. Weeks begin on Monday, or on Sunday if the term does.
 """
 
-from __future__ import annotations
-
 from calendar import SUNDAY
 from collections import Counter
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Decide from their cells which columns hold the days, times and dates of sections."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable, Sequence

@@ -1,7 +1,5 @@
 """Parse the dates and times of an event: `Oct 14 10-12`, `Jan 12-14 9-17` or `Jan 12 10-12, 2027-01-19 14-16`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from contextlib import suppress

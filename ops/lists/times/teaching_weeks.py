@@ -1,7 +1,5 @@
 """Internal: count a term's teaching weeks, which skip each week whose Monday to Friday all lie in breaks."""
 
-from __future__ import annotations
-
 from calendar import SATURDAY
 from collections.abc import Iterable
 

@@ -3,8 +3,6 @@
 Examples: `LMi 8-10`, `M-F`, `Mon,Wed 1:00 PM - 2:15 PM`, `Segunda e quarta 19h às 21h`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Sequence
 from functools import lru_cache

@@ -3,8 +3,6 @@
 Each row of such a list would take its rooms for the whole week, which is the costliest guess.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence

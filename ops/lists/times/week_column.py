@@ -4,8 +4,6 @@ A cell that says `KW` or `CW` has calendar weeks. Plain numbers count what the u
 title says, or else weeks of the term. In the last case they may be doubtful.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from datetime import date
 from functools import cache, cached_property

@@ -1,7 +1,5 @@
 """Internal: the user's choice of what the plain numbers in a column of weeks count."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import date
 from typing import Final, Literal, TypeAlias

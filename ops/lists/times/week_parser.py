@@ -1,7 +1,5 @@
 """Parse the numbers of weeks as a list writes them."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Recognize a row of weekday columns as a whole, since a title such as `T` or `S` means little by itself."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from contextlib import suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Parse weekdays, such as `Mon,Wed`, `LMi`, `M-F` or `wt.`, in the language that fits their whole column."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence

@@ -1,10 +1,7 @@
 """Identify a change of bookings, so that it takes effect once however often it is sent."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import TypeVar
 from uuid import uuid4
 
 from nodes.rooms.principals import Principal
@@ -13,8 +10,6 @@ from ops.services.bookings.correction_scope import InvalidCorrection
 from ops.services.days import DayRange
 from ops.services.errors import InvalidInput, NotFound, require_name
 from projections.rooms.commands import CorrectPlacements
-
-_Command = TypeVar("_Command")
 
 
 @dataclass(kw_only=True)
@@ -41,13 +36,13 @@ class Attempt:
             raise InvalidInput("read_seq", "invalid_input.beyond_log", values, REFUSED)
         return CorrectPlacements(self.id, term, str(role), self.reason or "", read_seq=self.read_seq or log_seq)
 
-    def build(
+    def build[Command](
         self,
         empty: CorrectPlacements,
         days: DayRange,
-        build_command: Callable[[], _Command],
+        build_command: Callable[[], Command],
         default_field: str = "first",
-    ) -> tuple[_Command | CorrectPlacements, InvalidInput | None]:
+    ) -> tuple[Command | CorrectPlacements, InvalidInput | None]:
         """Return the command or, if a possible retry no longer fits the log, `empty` and the plan's problem."""
         try:
             return build_command(), None

@@ -1,7 +1,5 @@
 """Book rooms. `aulario request` imports this module, so it imports what reads a log only on demand."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Build the commands that change one booking."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from datetime import date, timedelta
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Change the values or the days of one booking."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, field
 from typing import Final

@@ -1,7 +1,5 @@
 """Internal: list the classes for which an exam or another event can be booked."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 from typing import NamedTuple

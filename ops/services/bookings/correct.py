@@ -1,7 +1,5 @@
 """Correct a term: move sections, close and reopen rooms, and amend bookings, all at once or not at all."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from datetime import date
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Determine the effects of a change: beforehand by a dry run, or afterwards from the log."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import date
 from typing import Final, NamedTuple, TypeAlias

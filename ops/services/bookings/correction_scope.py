@@ -1,7 +1,5 @@
 """The dates and hours to which a user limits a change, and the errors in them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from datetime import date
 from typing import Any, Final, NamedTuple

@@ -1,7 +1,5 @@
 """Build the corrections that move, swap, close and reopen rooms, for commands and pages alike."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import date
 from typing import NamedTuple, TypeAlias

@@ -1,7 +1,5 @@
 """Decide about a denied request: dismiss it, book an offer in its place, or take that booking back."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from nodes.rooms import principals

@@ -1,7 +1,5 @@
 """Find the sections that a closure displaced, and the changes that bring them back when the room reopens."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence, Set
 from itertools import product

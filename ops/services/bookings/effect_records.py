@@ -1,7 +1,5 @@
 """The effects of a change as JSON, in the same form for commands and the HTTP API."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Annotated, Any
 

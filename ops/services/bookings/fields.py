@@ -1,7 +1,5 @@
 """The values of a booking that users state, for a new booking and for a change."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

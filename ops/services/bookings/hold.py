@@ -1,7 +1,5 @@
 """Hold rooms until a person answers, and accept or reject them."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from es.errors import LogError

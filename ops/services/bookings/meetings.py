@@ -1,7 +1,5 @@
 """Internal: cancel, move, swap, reschedule or restore one meeting. The functions raise InvalidInput or Forbidden."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from datetime import date
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Internal: give rooms to the meetings of a confirmed booking that have none."""
 
-from __future__ import annotations
-
 from ops.services.bookings.corrections import SectionKey, room_search
 from projections.rooms.commands import CorrectPlacements, PlacementChange
 from projections.rooms.domain.meeting_times import Hours

@@ -1,7 +1,5 @@
 """Build the dates and details of a new request."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import date
 

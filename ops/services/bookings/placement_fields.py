@@ -1,7 +1,5 @@
 """Export placements and closures as fields of JSON objects and table rows."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Release a booking or some of its rooms, end its series, or cancel some of its meetings."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from ops.services.bookings.attempts import Attempt

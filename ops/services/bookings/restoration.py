@@ -1,7 +1,5 @@
 """Internal: restore meetings in the rooms that they had. The servers know only the rooms of the other meetings."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from datetime import date

@@ -4,8 +4,6 @@ Meetings return to their usual rooms first, because no weekly class could use th
 are planned together. Other rooms for single meetings come last, so that one date does not cost a section its room.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from functools import partial

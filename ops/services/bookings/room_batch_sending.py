@@ -1,7 +1,5 @@
 """Internal: send a batch of rooms, and take it back if the primary refuses a part of it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from enum import StrEnum
 

@@ -1,7 +1,5 @@
 """Build a requester's request for a room, and answer pending requests, for commands, pages and the API alike."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 from uuid import NAMESPACE_OID, uuid5

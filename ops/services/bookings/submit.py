@@ -1,7 +1,5 @@
 """Detect requirements that an older version ignored."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from nodes.rooms.wire.older_releases import ignored_fields

@@ -1,7 +1,5 @@
 """Internal: find the bookings with which some meetings can swap rooms."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from functools import cache

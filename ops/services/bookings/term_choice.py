@@ -1,7 +1,5 @@
 """Internal: choose the term of a booking by its dates. Slow to import, and needed only for a booking with dates."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from contextlib import suppress
 from datetime import date

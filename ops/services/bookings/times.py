@@ -1,7 +1,5 @@
 """Parse weeks, weekly meeting times and dates from free text. The parsers are slow to import, and rarely needed."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Internal: undo a correction."""
 
-from __future__ import annotations
-
 from nodes.rooms.principals import Principal
 from ops.services.bookings.attempts import Attempt
 from ops.services.errors import Forbidden

@@ -5,8 +5,6 @@ derived from every version of a section, and a UID that only an earlier version 
 event carries the stamp of the last version that changed it, so a change from today leaves past events identical.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import date, timedelta

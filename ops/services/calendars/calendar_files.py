@@ -3,8 +3,6 @@
 Importing `icalendar` takes a tenth of a second, so import this module only when a calendar is needed.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from datetime import UTC, date, datetime, time, timedelta

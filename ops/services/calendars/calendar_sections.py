@@ -1,7 +1,5 @@
 """Select the sections that a calendar shows."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from typing import Final, NamedTuple
 

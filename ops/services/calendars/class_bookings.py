@@ -1,7 +1,5 @@
 """Internal: select everything that the students of a section or course attend: classes, exams and make-up classes."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator
 
 from projections.rooms.domain.name_matching import normalize_name

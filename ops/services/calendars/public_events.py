@@ -4,8 +4,6 @@ An event's UID, sequence number and date depend only on what the public timetabl
 transaction id, no change of an enrollment or instructor, and no change that was made while the term was a draft.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import date
 from typing import Final

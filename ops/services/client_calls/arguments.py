@@ -1,11 +1,9 @@
 """The arguments of each call, and their validation."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import date
 from functools import cache
-from typing import Annotated, Any, Final, TypeVar, get_type_hints
+from typing import Annotated, Any, Final, get_type_hints
 from uuid import NAMESPACE_OID, uuid5
 
 import msgspec
@@ -26,7 +24,6 @@ _NAMES: Final = ("change_id", "id", "list_name", "program", "reason", "room", "t
 _LATER_ARGUMENTS: Final = ("accounts", "during", "spread")
 """The arguments that came after release 0.4.0. A call that does not use them must keep its id across an upgrade."""
 
-_Call = TypeVar("_Call", bound=msgspec.Struct)
 _Position = Annotated[int, msgspec.Meta(ge=0)]
 _Count = Annotated[int, msgspec.Meta(ge=0, le=1_000)]
 _Seats = Annotated[int, msgspec.Meta(ge=1, le=SEATS_MAX)]
@@ -129,7 +126,7 @@ class WriteCall(msgspec.Struct, kw_only=True):
         return str(uuid5(NAMESPACE_OID, msgspec.json.encode(arguments, order="sorted").decode()))
 
 
-def parse_arguments(call_type: type[_Call], arguments: Mapping[str, object]) -> _Call:
+def parse_arguments[Call: msgspec.Struct](call_type: type[Call], arguments: Mapping[str, object]) -> Call:
     """Convert a call's arguments. Raises InvalidInput."""
     types = _argument_types(call_type)
     values = {}

@@ -1,7 +1,5 @@
 """Plan the change or release of a booking, and turn the cluster's answers into results."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from nodes.rooms.wire.messages import NOT_RETRIED, ProgramRequest, RegistrarAnswer, Res

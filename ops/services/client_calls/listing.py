@@ -1,7 +1,5 @@
 """List bookings and their meetings."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from functools import lru_cache
 from operator import itemgetter

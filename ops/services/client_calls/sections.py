@@ -1,7 +1,5 @@
 """The arguments and the result of an import. They are apart from the others because they are slow to import."""
 
-from __future__ import annotations
-
 from typing import Annotated, Any
 
 import msgspec

@@ -1,7 +1,5 @@
 """Internal: find the rooms of a closure in other terms, which may list them as parts or as joined rooms."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from ops.services.bookings.correction_scope import InvalidCorrection

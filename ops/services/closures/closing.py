@@ -1,7 +1,5 @@
 """Internal: plan a closure whose dates go beyond its term, or whose rooms other terms use."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import date
 from typing import Final

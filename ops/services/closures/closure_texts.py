@@ -1,7 +1,5 @@
 """Internal: describe closures with their dates and reasons, for pages and commands alike."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 

@@ -4,8 +4,6 @@ A term stores only when each room is closed, so a reopening lifts every closure 
 another of the same term leaves no record.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple

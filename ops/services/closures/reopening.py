@@ -1,7 +1,5 @@
 """Internal: plan the reopening of rooms in whichever terms have closed them."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from uuid import uuid4
 

@@ -1,7 +1,5 @@
 """Internal: describe the steps of a closure or a reopening, for the page and the commands alike."""
 
-from __future__ import annotations
-
 from datetime import date
 
 from ops.services.closures.steps import CorrectionStep, OpeningStep

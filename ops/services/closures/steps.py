@@ -1,7 +1,5 @@
 """Internal: the steps of a closure or a reopening across terms, and their dry run."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 from uuid import uuid4

@@ -1,7 +1,5 @@
 """Internal: split an event into the parts that erasure rewrites, so that each holds the texts of one booking."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import TypeAlias
 

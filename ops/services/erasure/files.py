@@ -1,7 +1,5 @@
 """Scrub or delete the copies of personal data that a machine keeps outside its logs."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from collections.abc import Callable, Collection, Iterable

@@ -3,8 +3,6 @@
 The functions open a log, so call them in a child process (`ops.log.subprocess_reader`).
 """
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, closing

@@ -8,8 +8,6 @@ old log or its new one, and repeating the command finishes the job.
     SERVER/erasing/checkpoints, heads  the old checkpoints, against which a repeated command verifies the old log
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Callable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Find and replace people's addresses and names in text, as whole words in any letter case."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Mapping

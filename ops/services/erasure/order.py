@@ -1,7 +1,5 @@
 """Plan the orders of an erasure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from operator import itemgetter
 from pathlib import Path

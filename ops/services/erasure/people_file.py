@@ -1,7 +1,5 @@
 """Internal: read whom to erase from a CSV file or workbook."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from itertools import takewhile

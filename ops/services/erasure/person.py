@@ -1,7 +1,5 @@
 """Internal: the rules by which one order erases its person from an event."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """Internal: find what an erasure would change and what it would leave, by rewriting a log without storing it."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -5,8 +5,6 @@ logs of different lengths remain prefixes of each other. Each event passes throu
 is the same whether they are carried out together or one by one.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """Internal: read from the log what an import's rows got on their taken dates. A reply names only their rooms."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from projections.rooms.history.store import RequestHistory

@@ -1,7 +1,5 @@
 """Internal: look up which rooms the rows of a term's bookings named."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping
 

@@ -1,7 +1,5 @@
 """Internal: find what an imported file's numbers of weeks counted. The user's choice is not stored."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from datetime import date

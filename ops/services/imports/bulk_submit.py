@@ -3,8 +3,6 @@
 Changed rows amend their requests. Otherwise new requests replace the bookings, all together or not at all.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping, Sequence, Set
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Recognize a list that is sent again, so that its attempts form one import and one undo covers them all."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import datetime, time, timedelta
 from hashlib import sha256

@@ -1,7 +1,5 @@
 """Internal: find out from a booking's history whether a person has changed it."""
 
-from __future__ import annotations
-
 from ops.text.reasons import (
     HOURS_CHANGED,
     IMPORT_UNDONE,

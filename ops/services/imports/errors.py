@@ -1,7 +1,5 @@
 """The errors of imports and their undo."""
 
-from __future__ import annotations
-
 from ops.errors import REFUSED, UNREACHABLE, OperationError
 from projections.rooms.commands import LIMIT_REACHED
 

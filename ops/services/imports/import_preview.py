@@ -1,7 +1,5 @@
 """Preview an import against the state that was rebuilt from a log."""
 
-from __future__ import annotations
-
 import gc
 import time
 from collections.abc import Callable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """The result of each row of an import, in words. The terminal, the pages and the API only lay these out."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from enum import StrEnum

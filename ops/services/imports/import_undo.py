@@ -1,7 +1,5 @@
 """Plan the commands that undo an import, by trying them on a copy of the state."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple

@@ -1,7 +1,5 @@
 """Import a list: plan it, send it, and plan the remaining rows again when rooms were taken in the meantime."""
 
-from __future__ import annotations
-
 import itertools
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Read a list with what the log knows about its term, and with the answers that earlier imports kept."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import date

@@ -5,8 +5,6 @@ in each plausible way, and each section gets the reading that agrees best with i
 first and win ties, and a reading is left out if it cannot explain more, because each costs a pass over the file.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Offer the faculties that an import names but the cluster does not have. Used by the command and the page."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from typing import Final, NamedTuple
 

@@ -1,7 +1,5 @@
 """Internal: find the term or year for a list whose dates all lie outside the term for which it was read."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import date, timedelta
 from typing import NamedTuple

@@ -5,8 +5,6 @@ An unchanged row therefore only identifies its booking. An edited row is read as
 completely, and is left out otherwise.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Check the rights to import and undo. A list has many commands, so it is checked before any is sent."""
 
-from __future__ import annotations
-
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
 from nodes.rooms.principals import Principal

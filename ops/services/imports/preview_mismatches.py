@@ -1,7 +1,5 @@
 """Find out from the log why an imported request did not get its previewed result."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple
 

@@ -1,7 +1,5 @@
 """Internal: questions and the results of answers, as the HTTP API and the Python clients return them."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Meta, Struct

@@ -1,7 +1,5 @@
 """Internal: describe open questions and their possible answers, for every front end."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cache, partial
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Internal: put a booking's values and the list's side by side, for a question about its row."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Internal: list the rows that imports could not apply, and answer their questions."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import NamedTuple
 from uuid import NAMESPACE_OID, uuid5

@@ -3,8 +3,6 @@
 The servers' own state forgets a closed term, and cannot be rebuilt without the cluster's configuration.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

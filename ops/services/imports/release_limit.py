@@ -1,7 +1,5 @@
 """Internal: the limit on the share of a list's bookings that an import may release, in case its export was cut off."""
 
-from __future__ import annotations
-
 import re
 from decimal import Decimal
 from typing import Final, NamedTuple

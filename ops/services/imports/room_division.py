@@ -4,8 +4,6 @@ A section is divided as in a file with kept rooms, unless it is booked whole and
 override changes by hand, so dividing such a section would let an unchanged list reverse a move.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 from typing import NamedTuple, TypeAlias

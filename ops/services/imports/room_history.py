@@ -1,7 +1,5 @@
 """Internal: find out from the history why an imported booking has its rooms."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from itertools import chain
 

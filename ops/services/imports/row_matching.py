@@ -1,7 +1,5 @@
 """Find the booking of each row of a list, as an import of that list would, to show the rows' results."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Hashable
 from datetime import date

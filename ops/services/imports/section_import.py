@@ -1,7 +1,5 @@
 """Import a file or a list of rows without asking anyone, like `aulario import --yes`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from decimal import Decimal

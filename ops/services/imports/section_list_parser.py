@@ -1,7 +1,5 @@
 """Read a section list with the reader of import files, so that both give the same requests."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The response to a section list: each row's result, and the allocated sections that the list lacks."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from functools import cache

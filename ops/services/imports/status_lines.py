@@ -1,7 +1,5 @@
 """Internal: the lines of *Today* and `aulario today` that say how each list's latest unattended import ended."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from typing import Final, NamedTuple
 

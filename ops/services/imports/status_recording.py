@@ -1,7 +1,5 @@
 """Internal: record how an unattended import ends, for *Today*, `aulario status` and the alerts."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from hashlib import sha256

@@ -1,10 +1,8 @@
 """Look up what an import needs from a term's history, to read its file and to compare it with earlier imports."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from itertools import chain, starmap
-from typing import Final, TypeVar
+from typing import Final
 
 from es.replication.events import EpochStarted, InSyncChanged
 from nodes.config.cluster import ClusterConfig
@@ -39,8 +37,6 @@ from projections.rooms.queries.pending_decisions import open_denials
 from projections.rooms.queries.undo import state_in_current_term
 
 _IMPORT_REASONS: Final = ROW_CHANGED, ROW_MISSING, HOURS_CHANGED, IMPORT_UNDONE
-
-RoomRequest = TypeVar("RoomRequest", ProgramRequest, Reserve)
 
 
 def term_details(
@@ -164,7 +160,7 @@ def _release_or_dismissal_reason(booking: Booking) -> str | None:
     return booking.step_at(seq).reason if seq else None
 
 
-def inherit_denied_row_origin(
+def inherit_denied_row_origin[RoomRequest: (ProgramRequest, Reserve)](
     history: RequestHistory, number: int, faculty_id: int, request: RoomRequest
 ) -> RoomRequest:
     """Give a request that repeats the denied or released request `number` by hand the origin of its row, if any.

@@ -1,7 +1,5 @@
 """Undo an import: preview the undo, stop the import if it may still be sending, and send the steps."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import NamedTuple

@@ -5,8 +5,6 @@ import finished. A finished one left no meeting that a free room could seat, how
 changes nothing, unless a room has become free since.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union

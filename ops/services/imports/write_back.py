@@ -1,7 +1,5 @@
 """Return a copy of an import file with each row's current room, or the reason why it has none."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Internal: the rules and the status that all years share, and the years that the gaps between terms need."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from datetime import date, timedelta

@@ -1,7 +1,5 @@
 """Plan a change of the dates of a term. Listings import `term_dates`, which must not load the wire protocol."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 from uuid import uuid4
 

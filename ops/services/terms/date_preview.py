@@ -1,7 +1,5 @@
 """Internal: count the meetings and classes that a term would lose and gain with new dates."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable
 from dataclasses import dataclass, field
 from typing import NamedTuple

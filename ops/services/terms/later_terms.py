@@ -1,7 +1,5 @@
 """Internal: copy the changes in a term's room list to the later terms and to the years."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import date
 

@@ -1,7 +1,5 @@
 """Choose the current term, and close a term."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import NamedTuple
 from uuid import uuid4
@@ -49,7 +47,7 @@ def plan_current_term(
         history = read_history()
         has_real_rooms = {name: not each.catalog.is_sample for name, each in history.terms.items()}
         names_year = is_year(history, term)
-    except (OperationError, LogError, OSError):  # this machine has no readable log
+    except OperationError, LogError, OSError:  # this machine has no readable log
         has_real_rooms = None
         names_year = first_day_in_name(term) is not None and term != config.current_term
     if names_year:

@@ -3,8 +3,6 @@
 The primary does not check this: its requests keep their results, and a rename in all terms passes through such a state.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator
 from typing import Final
 

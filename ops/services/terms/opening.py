@@ -1,7 +1,5 @@
 """Open a term, or replace its rooms."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 from uuid import uuid4

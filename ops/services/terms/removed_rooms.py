@@ -3,8 +3,6 @@
 They are never removed from another list: one past booking would block that, and it would delete their closures.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import date, timedelta
 from typing import NamedTuple

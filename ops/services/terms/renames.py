@@ -1,7 +1,5 @@
 """Internal: check a term's new room list against the overlapping terms, and rename its rooms in those too."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple

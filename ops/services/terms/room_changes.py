@@ -1,7 +1,5 @@
 """Internal: find the changes of seats, features and reservations between two room lists, and apply them to a third."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 

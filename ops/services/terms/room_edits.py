@@ -1,7 +1,5 @@
 """Internal: change the seats, features or reservations of one room in a term's list."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from es.name_validation import TEXT_CHARS_MAX, is_name

@@ -5,8 +5,6 @@ one room if they have the same spelling, or the same building and number, or if 
 Names that one list contains together are always different rooms.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Look up and export the dates of a term."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Plan and check a term's rules and status, and read and write its opening hours as people type them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from itertools import groupby

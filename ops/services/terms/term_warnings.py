@@ -1,7 +1,5 @@
 """Internal: warn of rules and dates whose effect an operator may not expect, for commands and pages alike."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import date
 from typing import Final

@@ -1,7 +1,5 @@
 """Choose the cluster's time zone."""
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Final
 from zoneinfo import available_timezones

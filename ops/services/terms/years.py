@@ -1,7 +1,5 @@
 """Internal: find the years that some dates need, plan their opening, and keep their rooms complete."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from datetime import date, timedelta
 from itertools import combinations

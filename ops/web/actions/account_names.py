@@ -3,8 +3,6 @@
 A misspelled name loses a requester's bookings, and keeps its session when the person is removed.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from difflib import get_close_matches

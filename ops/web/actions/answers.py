@@ -1,7 +1,5 @@
 """Approve or reject pending requests for a user."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

@@ -1,13 +1,11 @@
 """Send users' commands to the cluster, and check their permissions."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from concurrent.futures import Future
 from functools import partial
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from starlette.datastructures import FormData
 from starlette.exceptions import HTTPException
@@ -55,9 +53,6 @@ TOO_MANY: Final = "TOO_MANY"
 
 CHANGED: Final = "CHANGED"
 """A code used only by the pages, for a form that displayed allocations that have changed since."""
-
-_T = TypeVar("_T")
-Result = TypeVar("Result", bound=RegistrarAnswer | Proposal | None)
 
 
 def operator_principal(person: SignedInUser | None) -> Principal | None:
@@ -209,7 +204,7 @@ class CommandSender:
             await self._follower.positions.confirm()  # so that the caller can show what has changed
         return None if answer is None or is_unanswered(answer) else answer
 
-    async def _send_unless_in_flight(
+    async def _send_unless_in_flight[Result: RegistrarAnswer | Proposal | None](
         self,
         key: Hashable,
         start: Callable[[], asyncio.Future[Result]],
@@ -235,8 +230,8 @@ class CommandSender:
         return reply
 
 
-def start_thread(send: Callable[[], _T]) -> asyncio.Future[_T]:
-    answer: Future[_T] = Future()
+def start_thread[T](send: Callable[[], T]) -> asyncio.Future[T]:
+    answer: Future[T] = Future()
 
     def send_and_set_result() -> None:
         try:

@@ -4,11 +4,8 @@ The child is forked, because a new interpreter would take most of a second to st
 web process never does. It must not use the read model, which another thread may have been changing during the fork.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import closing
-from typing import TypeVar
 
 from es.errors import EsError
 from es.log.base import LogHead
@@ -29,15 +26,13 @@ from ops.log.reader import (
 from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
 from ops.services.bookings.correction_effects import BookingCommand, DryRunResult, dry_run
 
-Outcome = TypeVar("Outcome")
-
 
 def dry_run_in_child(config: ClusterConfig, command: BookingCommand, history_head: LogHead) -> DryRunResult | None:
     """Dry-run a correction. Return None if no local log is readable."""
     return run_on_state_in_child(config, history_head, lambda state: dry_run(state, command, current_moment()))
 
 
-def run_on_state_in_child(
+def run_on_state_in_child[Outcome](
     config: ClusterConfig, history_head: LogHead, function: Callable[[Fold], Outcome]
 ) -> Outcome | None:
     """Call a function with the state from `read_committed_state`. Return None if no local log is readable."""
@@ -49,7 +44,7 @@ def run_on_state_in_child(
         path = path_for_crash_message(local_log_directories(config))
         with closing(SubprocessIterator(path, run_on_state, detached=True)) as child:
             return next(child)
-    except (SubprocessKilled, EsError, OSError, OperationError):
+    except SubprocessKilled, EsError, OSError, OperationError:
         return None
 
 

@@ -1,12 +1,10 @@
 """Give imports and their undo, which run in threads, access to the web process's history."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import closing
-from typing import Final, TypeVar
+from typing import Final
 
 from es.errors import EsError
 from es.replication.fold import Fold
@@ -24,8 +22,6 @@ from projections.rooms.history.store import RequestHistory
 _WAIT_S: Final = 2 * TIME_LIMIT_S
 """Enough for a child that must wait for another one to end."""
 
-_Result = TypeVar("_Result")
-
 
 class FollowedLog:
     """An `ImportLog`. Create it on the event loop, which alone may read the history, and query it from a thread."""
@@ -36,11 +32,13 @@ class FollowedLog:
         self._workers = workers
         self._loop = asyncio.get_running_loop()
 
-    def query(self, read: Callable[[RequestHistory], _Result]) -> _Result:
+    def query[Result](self, read: Callable[[RequestHistory], Result]) -> Result:
         return self.query_after(read, None)
 
-    def query_after(self, read: Callable[[RequestHistory], _Result], receipt: Receipt | None, seq: int = 0) -> _Result:
-        async def wait_and_read() -> _Result:
+    def query_after[Result](
+        self, read: Callable[[RequestHistory], Result], receipt: Receipt | None, seq: int = 0
+    ) -> Result:
+        async def wait_and_read() -> Result:
             self._follower.record_receipt(receipt)
             # An import stays on its machine, so it waits for a server that restarts or pauses.
             await self._follower.wait_for_seq(max(seq, receipt.seq) if receipt else seq, can_fail_over=False)
@@ -48,8 +46,8 @@ class FollowedLog:
 
         return self._run_on_event_loop(wait_and_read())
 
-    def query_in_child(self, read: Callable[[RequestHistory], _Result]) -> _Result:
-        def read_or_return_error() -> _Result | OperationError:
+    def query_in_child[Result](self, read: Callable[[RequestHistory], Result]) -> Result:
+        def read_or_return_error() -> Result | OperationError:
             try:
                 return read(self._follower.history)
             except OperationError as error:  # the pool would report it as a crash
@@ -60,10 +58,10 @@ class FollowedLog:
             raise result
         return result
 
-    def query_state(self, read: Callable[[Fold], Iterator[_Result]]) -> Iterator[_Result]:
+    def query_state[Result](self, read: Callable[[Fold], Iterator[Result]]) -> Iterator[Result]:
         head = self.query(lambda history: history.head)
 
-        def replay_and_read() -> Iterator[_Result]:
+        def replay_and_read() -> Iterator[Result]:
             lower_priority(os.getpid())
             return read(read_committed_state(self._config, head))
 
@@ -71,8 +69,8 @@ class FollowedLog:
             path = path_for_crash_message(local_log_directories(self._config))
             with closing(SubprocessIterator(path, replay_and_read, detached=True)) as child:
                 yield from child
-        except (SubprocessKilled, EsError, OSError, OperationError):
+        except SubprocessKilled, EsError, OSError, OperationError:
             raise OperationError("no log on this machine can be read", UNREACHABLE) from None
 
-    def _run_on_event_loop(self, reading: Coroutine[None, None, _Result]) -> _Result:
+    def _run_on_event_loop[Result](self, reading: Coroutine[None, None, Result]) -> Result:
         return asyncio.run_coroutine_threadsafe(reading, self._loop).result(_WAIT_S)

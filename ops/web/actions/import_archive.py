@@ -4,8 +4,6 @@ A stored file is one line of JSON that describes it, followed by the uploaded by
 holds the id of its latest import, which is not known until sending has begun.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import threading
@@ -108,5 +106,5 @@ class FileStore:
             stored_us = path.stat().st_mtime_ns // 1_000
             import_id = id_path.read_text() if id_path.exists() else ""
             return StoredFile(key, term, name, faculty_ids, stored_us, import_id), ImportFile(data, options)
-        except (OSError, ValueError, TypeError):
+        except OSError, ValueError, TypeError:
             return None

@@ -1,7 +1,5 @@
 """Run the undo of an import in threads, for the page and the API."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from nodes.config.cluster import ClusterConfig

@@ -1,7 +1,5 @@
 """The state of a request import, from upload through preview to results."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

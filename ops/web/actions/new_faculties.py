@@ -1,7 +1,5 @@
 """Create the faculties that an uploaded file names but the cluster does not have."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from uuid import uuid4
 

@@ -1,7 +1,5 @@
 """Internal: the way in which a page changes something for its user."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from starlette.exceptions import HTTPException

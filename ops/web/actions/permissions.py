@@ -1,7 +1,5 @@
 """Decide with which identity a user may change bookings. The servers check the same rules against its key."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from nodes.rooms.principals import Principal

@@ -1,7 +1,5 @@
 """Revoke grants for a signed-in person."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from ops.cluster.grants.model import LINK, TOKEN, AccessGrant

@@ -1,7 +1,5 @@
 """Internal: plan and send a batch of rooms in threads."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from nodes.config.cluster import ClusterConfig

@@ -1,7 +1,5 @@
 """Internal: the link from a room's week to the form that edits the room."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from starlette.requests import Request

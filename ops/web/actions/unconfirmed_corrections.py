@@ -1,7 +1,5 @@
 """Keep corrections between their preview and their confirmation."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final, NamedTuple, TypeAlias
@@ -185,7 +183,7 @@ class CorrectionPreviews:
         changes = find_concurrent_changes(self._history, old_command, old_command.read_seq)
         try:
             command = outdated.replan() if outdated.replan else None
-        except (InvalidInput, Forbidden):
+        except InvalidInput, Forbidden:
             command = None
         if command is not None:
             command = command._replace(

@@ -1,11 +1,9 @@
 """In-memory storage for form data that is too large for a URL: uploaded files and room selections."""
 
-from __future__ import annotations
-
 import secrets
 from collections import OrderedDict
 from collections.abc import Mapping, Sequence
-from typing import Final, Generic, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from ops.lists.files.diagnostics import WARNINGS, Diagnostic
 from ops.text.diagnostics import diagnostics_in_words
@@ -20,15 +18,13 @@ MEMORY_BYTES_MAX: Final = 500_000_000
 _BYTES_PER_FILE_BYTE: Final = 25  # a short cell becomes a string object
 _BYTES_PER_ROW: Final = 4_000  # a request with its preview and result
 
-Upload = TypeVar("Upload")
-
 
 def estimate_parsed_bytes(data: bytes, row_count: int) -> int:
     """Estimate the memory of a parsed file. The size alone says little about a spreadsheet, which is compressed."""
     return len(data) * _BYTES_PER_FILE_BYTE + row_count * _BYTES_PER_ROW
 
 
-class Uploads(Generic[Upload]):
+class Uploads[Upload]:
     """A bounded store of uploads, keyed by a random token that appears in the URL of the next page."""
 
     def __init__(self, limit: int = UPLOADS_MAX) -> None:

@@ -1,7 +1,5 @@
 """Internal: send the commands that open years or save their rules, for a page."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

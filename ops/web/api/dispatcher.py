@@ -1,7 +1,5 @@
 """The ASGI application behind /api: routing, authentication, validation and conditional responses."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from functools import lru_cache

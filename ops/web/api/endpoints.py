@@ -1,7 +1,5 @@
 """Entries of the route table. A handler's annotations both validate its input and describe it in OpenAPI."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from typing import Annotated, Any, Final, get_args, get_type_hints
 

@@ -1,11 +1,9 @@
 """A handler's arguments: the request, its token, and the objects that all handlers share."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 from starlette.requests import Request
 
@@ -29,8 +27,6 @@ STALE_S: Final = 30
 WRITE_WAIT_S: Final = 15.0
 """How long a write waits for the cluster before the caller gets a 503."""
 
-Service = TypeVar("Service")
-
 
 class ApiContext:
     """The state of one web process that handlers share."""
@@ -48,7 +44,7 @@ class ApiContext:
         self.is_stopping: Callable[[], bool] = lambda: False
         self._services: dict[object, Any] = {}
 
-    def get_service(self, create: Callable[[ApiContext], Service]) -> Service:
+    def get_service[Service](self, create: Callable[[ApiContext], Service]) -> Service:
         """Return the one instance of a class that keeps state between calls, creating it on first use."""
         if create not in self._services:
             self._services[create] = create(self)

@@ -1,7 +1,5 @@
 """Generate the OpenAPI 3.1 document from the route table."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Mapping, Sequence
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Errors of the API, sent as problem documents (RFC 9457)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from http import HTTPStatus
 from typing import Annotated, Final

@@ -1,7 +1,5 @@
 """PUT /client/{function}: the calls of `aulario.connect(URL)`, answered as its worker answers them for a directory."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """Bearer tokens of the API. A token is a grant (ops.cluster.grants) whose name is unique."""
 
-from __future__ import annotations
-
 import re
 import secrets
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Convert a request's parameters and body to an endpoint's types, or refuse them with the name of the bad field."""
 
-from __future__ import annotations
-
 import re
 from codecs import BOM_UTF8
 from collections.abc import Mapping

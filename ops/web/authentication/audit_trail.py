@@ -1,7 +1,5 @@
 """Internal: `web/acts.jsonl`, which records people's actions on this machine."""
 
-from __future__ import annotations
-
 import errno
 import json
 import logging

@@ -4,8 +4,6 @@ A console session is only a signed cookie, so it needs no primary. It ends when 
 Unless its code was restricted, it may act as every local principal.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from itsdangerous import BadData
@@ -45,7 +43,7 @@ class ConsoleSessions:
             code_hash = others.pop() if others and isinstance(others[-1], str) else ""  # older cookies have none
             owner = principal(text, KINDS)
             other_keys = {principal(other, KINDS): key for other, key in others}
-        except (BadData, ValueError, TypeError):
+        except BadData, ValueError, TypeError:
             return None
         if not self._keys.are_keys_allowed({owner: fingerprint} | other_keys):
             return None

@@ -4,8 +4,6 @@ web/key.toml          this machine's secret for signing cookies
 web/signed-out/HASH   a session that has ended, named by the SHA-256 of its cookie or id
 """
 
-from __future__ import annotations
-
 import os
 import secrets
 import time

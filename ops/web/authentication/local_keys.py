@@ -1,7 +1,5 @@
 """Internal: the principals that this machine can act as, and the keys that sessions and tokens are tied to."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Internal: identify the person behind each request, and require one outside the public paths."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from urllib.parse import quote
 

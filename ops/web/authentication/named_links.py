@@ -4,8 +4,6 @@ A named link and its session are a grant (ops.cluster.grants). Before the activa
 hash, which only this machine can verify.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Final

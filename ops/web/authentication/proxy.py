@@ -1,7 +1,5 @@
 """Internal: users whom the university's proxy has authenticated. They have no session here."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from starlette.requests import HTTPConnection

@@ -1,7 +1,5 @@
 """Internal: the roles of a person whom a proxy or an OpenID Connect provider has identified."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from operator import not_
 from typing import Final

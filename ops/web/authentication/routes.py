@@ -1,7 +1,5 @@
 """Internal: the sign-in page, and the other routes that need no session."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any, Final

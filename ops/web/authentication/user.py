@@ -1,7 +1,5 @@
 """Internal: the signed-in person, whichever way they signed in."""
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 from nodes.rooms.principals import EVERY_PROGRAM, REQUESTER, VISITOR, Principal, faculty

@@ -1,7 +1,5 @@
 """Internal: one entry point to all ways of signing in."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Routes of the chat's web interface: `/chat/NAME/` for each person, and `/mensajes`, which links to those pages."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from functools import partial

@@ -5,8 +5,6 @@ apart, but is not a security boundary between people who share a browser. People
 need neither a link nor a cookie.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
@@ -72,7 +70,7 @@ class ChatUserSessions:
         """
         try:
             text, fingerprint, *rest = self._cookie_signer.loads(cookie, max_age=SESSION_S)
-        except (BadData, ValueError, TypeError):
+        except BadData, ValueError, TypeError:
             return None
         cookie_generation = rest[0] if rest else 0  # older cookies have none
         if cookie_generation < generation:

@@ -1,7 +1,5 @@
 """`/mensajes`: send proxy-authenticated people to their chat pages, and let operators create sign-in links."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Final
 from urllib.parse import quote

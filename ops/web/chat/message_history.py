@@ -1,7 +1,5 @@
 """Read message history for chat pages from the chat's message stores."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Collection, Sequence
 from typing import Final
@@ -49,7 +47,7 @@ class MessageHistoryReader:
         for _ in range(ATTEMPTS):
             try:
                 messages = await self._try_read_messages(group, numbers)
-            except (RequestFailed, KeysError):
+            except RequestFailed, KeysError:
                 break
             if len(messages) >= len(numbers):
                 break

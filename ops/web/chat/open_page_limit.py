@@ -1,7 +1,5 @@
 """Limit the number of open chat pages."""
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from typing import Final

@@ -1,7 +1,5 @@
 """A program's current room schedule, as shown on its group's chat page: ongoing and upcoming classes first."""
 
-from __future__ import annotations
-
 import time
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence

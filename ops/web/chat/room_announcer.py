@@ -6,8 +6,6 @@ file, so that a web server restart or a chat outage does not repeat announcement
 Anyone can join a group, so an announcement has only what `visibility.VISITOR` may read. That excludes every reason.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 import time
@@ -125,7 +123,7 @@ class RoomAnnouncer:
         """
         try:
             return int(self._last_announced_seq_file.read_text())
-        except (FileNotFoundError, ValueError):
+        except FileNotFoundError, ValueError:
             events = self._follower.log.events(types=ANNOUNCED_TYPES, limit=LATE_MAX)
             return max((event.seq for event in events if event.ts_us < self._started_us), default=0)
 

@@ -4,8 +4,6 @@ A page gives each message an id. If the same id is sent again, the page gets the
 original message is retried if that attempt failed.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import OrderedDict
 from typing import Final, TypeAlias

@@ -4,8 +4,6 @@ The WebSocket stays open while the page is hidden. Message history is read from 
 browser stops answering pings, but not when they reload the page.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import time

@@ -1,7 +1,5 @@
 """Cache the status of the cluster's processes for the system page."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import Counter

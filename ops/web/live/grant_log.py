@@ -1,7 +1,5 @@
 """The grants in a web interface's read model."""
 
-from __future__ import annotations
-
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.messages import Receipt
 from ops.cluster.grants.log import GrantLog

@@ -1,7 +1,5 @@
 """Keep the pages' read model current by following the logs of all servers on this machine."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import threading

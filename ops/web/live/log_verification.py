@@ -1,7 +1,5 @@
 """Verify the local logs and their signatures in the background, by running `aulario log verify` on each."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -1,7 +1,5 @@
 """Share the start page's overviews between viewers, and refresh open pages when the hour changes."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Sequence

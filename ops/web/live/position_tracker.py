@@ -1,7 +1,5 @@
 """Internal: confirm with the primary that a web interface's read model is current."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable

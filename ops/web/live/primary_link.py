@@ -1,7 +1,5 @@
 """A web interface's connection to the primary, and whether its read model is level with the primary's log."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Final

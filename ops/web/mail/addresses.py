@@ -1,7 +1,5 @@
 """Internal: the mail addresses of requesters, instructors and a faculty's staff."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 from nodes.config.mail import is_mail_address

@@ -1,7 +1,5 @@
 """Turn the notices of a range of events into one message for each recipient."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Internal: say what happened to a booking, to which meetings, why, and what to do."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Build messages, and hand them to the SMTP relay over a blocking connection."""
 
-from __future__ import annotations
-
 import re
 import smtplib
 import ssl

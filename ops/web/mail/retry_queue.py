@@ -1,7 +1,5 @@
 """Internal: the messages that the relay has refused for now. They wait in files, so that later mail can pass them."""
 
-from __future__ import annotations
-
 import json
 import logging
 from hashlib import sha256

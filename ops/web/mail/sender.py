@@ -5,8 +5,6 @@ first saved position, so an interface that takes over sends the same messages. A
 A refused message moves to this machine's `RetryQueue`, so that its range can end.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import re
@@ -18,7 +16,7 @@ from concurrent.futures import Future
 from contextlib import asynccontextmanager
 from functools import partial
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 from uuid import uuid4
 
 from es.errors import LogInUse
@@ -60,7 +58,6 @@ _RETRIES_PER_CONNECTION: Final = 10
 
 _ADDRESS: Final = re.compile(r"[^\s<>]+@[\w.-]*\w")
 
-_Result = TypeVar("_Result")
 _logger = logging.getLogger(__name__)
 
 
@@ -142,7 +139,7 @@ class MailSender:
                         await self._retry_if_due()
                         await self._advance()
                         await self._check_recovery()
-                except (LogInUse, _PositionLost):
+                except LogInUse, _PositionLost:
                     pass  # another process is sending
                 except Exception as error:
                     self.errors += 1
@@ -365,9 +362,9 @@ class MailSender:
         return max(0.0, time.time() - self._history.ts_us(seq) / 1_000_000)
 
 
-async def _call_in_thread(function: Callable[..., _Result], *arguments: Any) -> _Result:
+async def _call_in_thread[Result](function: Callable[..., Result], *arguments: Any) -> Result:
     """Like `asyncio.to_thread`, but with a daemon thread, so that a silent relay cannot delay a shutdown."""
-    future: Future[_Result] = Future()
+    future: Future[Result] = Future()
     future.set_running_or_notify_cancel()
 
     def call() -> None:

@@ -1,7 +1,5 @@
 """Assemble the routes, navigation and background tasks of the rooms pages."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager

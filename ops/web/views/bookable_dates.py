@@ -1,7 +1,5 @@
 """Internal: the dates from today on that the rules leave open to a role, within terms and between them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import date, datetime
 from typing import NamedTuple

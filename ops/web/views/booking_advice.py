@@ -1,7 +1,5 @@
 """What a booking's page says about a missing room: why it is missing, and the offers that would provide one."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 from urllib.parse import urlencode

@@ -3,8 +3,6 @@
 Unlike a store in memory, a cookie also reaches the other web interface after a failover.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 
@@ -46,7 +44,7 @@ def read_draft(request: Request) -> dict[str, str]:
         return {}
     try:
         return {name: base64_decode(text).decode() for name, text in zip(_PRIVATE_FIELDS, texts, strict=True)}
-    except (BadData, ValueError):
+    except BadData, ValueError:
         return {}
 
 

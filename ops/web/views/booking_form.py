@@ -1,7 +1,5 @@
 """Read the booking form, and find the rooms that are free for what it describes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import date, timedelta

@@ -1,7 +1,5 @@
 """The bookings that a term's rules allow a user, so that pages offer only those. The primary enforces the rules."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import date, datetime, time, timedelta
 from typing import Final, NamedTuple

@@ -1,7 +1,5 @@
 """Internal: the part of a booking's page that is the same for staff and lecturers."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

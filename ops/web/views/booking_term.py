@@ -1,7 +1,5 @@
 """Internal: choose the term in which the booking form books, for its user and its dates."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from datetime import date, datetime

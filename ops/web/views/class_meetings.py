@@ -1,7 +1,5 @@
 """Internal: the meetings of a course, section or instructor across terms, and the date on which its week opens."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from datetime import date, timedelta

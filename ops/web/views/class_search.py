@@ -1,7 +1,5 @@
 """Find the classes that match a text, each with its next meetings."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from datetime import date, timedelta

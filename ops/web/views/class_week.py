@@ -3,8 +3,6 @@
 Almost every student has another set of sections, so only the parts are worth caching.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from datetime import date
 from functools import cache, partial

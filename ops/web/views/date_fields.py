@@ -1,7 +1,5 @@
 """Parse the date and time pickers of a form."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from datetime import date

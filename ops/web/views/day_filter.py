@@ -1,7 +1,5 @@
 """Read the filters of the day grid from a query string, and apply them to rooms."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from datetime import datetime

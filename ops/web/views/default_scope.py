@@ -1,7 +1,5 @@
 """The default of the forms that change bookings: in a running term, they apply from today."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

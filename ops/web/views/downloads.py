@@ -1,7 +1,5 @@
 """Serve tables as CSV and XLSX downloads."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from io import StringIO
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Internal: the start page's list of today's events."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from typing import Final, NamedTuple

@@ -1,7 +1,5 @@
 """The faculties that pages list, and their order."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from es.name_validation import fold_for_search

@@ -1,12 +1,10 @@
 """Compute calendar feeds in worker processes, and cache them, since all subscribers fetch the same change."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 from hashlib import sha256
 from importlib import import_module
-from typing import Final, TypeVar
+from typing import Final
 
 from ops.cluster.grants.model import AccessGrant
 from ops.config.time_zone import zone_name
@@ -20,8 +18,6 @@ MEDIA_TYPE: Final = "text/calendar"
 _TAGS_MAX: Final = 4_096
 _CONTENTS_MAX: Final = 16
 _UNFORKED_BOOKINGS_MAX: Final = 40
-_Key = TypeVar("_Key")
-_Value = TypeVar("_Value")
 
 
 class FeedCache:
@@ -50,7 +46,9 @@ class FeedCache:
         _store_with_eviction(self._contents_by_etag, tag, content, _CONTENTS_MAX)
         return tag, content
 
-    async def _run(self, job: Callable[[AccessGrant], _Value], feed: AccessGrant, workers: ForkedWorkerPool) -> _Value:
+    async def _run[Value](
+        self, job: Callable[[AccessGrant], Value], feed: AccessGrant, workers: ForkedWorkerPool
+    ) -> Value:
         # Forking takes several times as long as writing one lecturer's feed.
         if feed.subject == PERSON and len(personal_bookings(self._history, feed.name)) <= _UNFORKED_BOOKINGS_MAX:
             return job(feed)
@@ -84,7 +82,7 @@ def _entity_tag(terms: Sequence[TermSections], name: str, university: str) -> st
     return f'"{sha256(repr(inputs).encode()).hexdigest()[:32]}"'
 
 
-def _store_with_eviction(cache: dict[_Key, _Value], key: _Key, value: _Value, size_max: int) -> None:
+def _store_with_eviction[Key, Value](cache: dict[Key, Value], key: Key, value: Value, size_max: int) -> None:
     cache[key] = value
     if len(cache) > size_max:
         del cache[next(iter(cache))]

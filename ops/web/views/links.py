@@ -1,7 +1,5 @@
 """Build the URLs of the booking form and of a booking's page. Times are minutes since midnight."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from datetime import date
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Localize refused forms and the columns of imported files."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from urllib.parse import urlencode
 

@@ -1,7 +1,5 @@
 """Internal: read the manual that is installed with the product, and convert its pages to HTML."""
 
-from __future__ import annotations
-
 import posixpath
 import re
 from collections.abc import Iterator, Mapping, Sequence

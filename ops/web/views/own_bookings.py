@@ -1,7 +1,5 @@
 """Describe a booking to its owner or instructor. The texts name no other person, and leave out its details."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Select one page of a long list."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 

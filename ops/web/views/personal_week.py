@@ -1,7 +1,5 @@
 """Internal: the meetings, warnings and bookings that *My week* shows."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from typing import NamedTuple
 

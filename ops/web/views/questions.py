@@ -1,7 +1,5 @@
 """Internal: the questions about rows that imports could not apply, on the start page and on a booking's page."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, Final, NamedTuple
 

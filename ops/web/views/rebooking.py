@@ -1,7 +1,5 @@
 """Internal: how staff get a cancelled booking back."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The meetings and rooms that a booking's page lists."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Collection, Iterator
 from datetime import date

@@ -1,7 +1,5 @@
 """List the free rooms that a form offers, and explain why a room that the user chose is not among them."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterator
 from typing import Final

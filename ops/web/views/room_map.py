@@ -1,7 +1,5 @@
 """The room map of a term: its rooms by building, each with state and occupant, and live updates for open pages."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from datetime import date

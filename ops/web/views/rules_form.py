@@ -1,7 +1,5 @@
 """Internal: the fields of the form for rules, which have the names of the fields of TermRules."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

@@ -3,8 +3,6 @@
 Templates get only blocks, so the `Audience` decides here what a page can reveal.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass

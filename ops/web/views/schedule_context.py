@@ -1,7 +1,5 @@
 """Select the term and date that a schedule page shows, and build its links to other dates."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Hashable, Sequence
 from datetime import date, timedelta
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Find the booking and the meeting that a URL names."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import date
 from itertools import filterfalse

@@ -1,7 +1,5 @@
 """Internal: the start page's calendar of three weeks, whose dates link to the day grid."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from datetime import date, timedelta
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Internal: the booking form's choice for the dates on which a series cannot have its room."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple

@@ -1,7 +1,5 @@
 """Parse meeting times entered in a form field."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from ops.lists.times.single_date import UnbookableDate, has_dated_meetings, parse_dates

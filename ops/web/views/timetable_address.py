@@ -1,7 +1,5 @@
 """Internal: read from an address whose schedule it shows. The address of a student's timetable lists its sections."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

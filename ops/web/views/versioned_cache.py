@@ -1,14 +1,10 @@
 """Internal: a cache for pages and their parts, which forgets everything once the data changes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 PART_BYTES: Final = 16_000
 """The estimated size of a class's week, or of a search's results."""
-
-_Value = TypeVar("_Value")
 
 
 class VersionedCache:
@@ -32,11 +28,11 @@ class VersionedCache:
         self._entries[key] = entry  # the least recently used entry is the first
         return entry[0]
 
-    def get(
-        self, key: Hashable, build: Callable[[], _Value], size_of: Callable[[_Value], int] = lambda _: PART_BYTES
-    ) -> _Value:
+    def get[Value](
+        self, key: Hashable, build: Callable[[], Value], size_of: Callable[[Value], int] = lambda _: PART_BYTES
+    ) -> Value:
         """Return the value of a key, and build it if necessary. `build` must not return None."""
-        value: _Value | None = self.find(key)
+        value: Value | None = self.find(key)
         if value is None:
             value = build()
             size = size_of(value) + len(repr(key))  # a key contains text from the address, which may be long

@@ -1,7 +1,5 @@
 """Internal: the terms that the reader of a schedule may see, and the one that describes each date."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from datetime import date
 from functools import cached_property

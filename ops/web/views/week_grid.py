@@ -1,7 +1,5 @@
 """Lay out the typical week of a room or program. Time runs downward, and the columns are weekdays."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from datetime import timedelta
 from typing import Final, NamedTuple

@@ -1,7 +1,5 @@
 """Internal: match a search word by word, ignoring order, case, accents and punctuation."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """The checker's view of one proposal or allocation: when it meets, and in which rooms."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from datetime import date
 

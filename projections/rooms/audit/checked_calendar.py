@@ -4,8 +4,6 @@ A set of times is one integer with a bit for every five-minute slot of every wee
 Within a week, Monday comes first even if the term's weeks begin on Sunday.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import date, timedelta
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Internal: the checker's own view of a room catalog, built from the log."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Set
 from typing import Any, NamedTuple
 

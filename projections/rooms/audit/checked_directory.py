@@ -1,7 +1,5 @@
 """Check the directory's events, and the grant and import of every attributed event, without the directory's code."""
 
-from __future__ import annotations
-
 import unicodedata
 from collections.abc import Callable
 from dataclasses import dataclass

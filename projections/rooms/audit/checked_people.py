@@ -1,7 +1,5 @@
 """Internal: check people's events, and the roles with which people act, without the directory's code."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from projections.rooms import events

@@ -1,7 +1,5 @@
 """Check the events of a term with rules against those rules, without the code that enforces them."""
 
-from __future__ import annotations
-
 import unicodedata
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Mapping, Set

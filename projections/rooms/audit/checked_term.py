@@ -1,7 +1,5 @@
 """Internal: the checker's own view of a term and its allocations."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache

@@ -4,8 +4,6 @@ The checker is deliberately independent of `state.write_model` and uses plain se
 write model is not repeated here. It reads only committed batches and the results that clients observed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Set
 from copy import copy
 from itertools import islice

@@ -3,8 +3,6 @@
 Each has a receipt: the sequence number, epoch and batch hash of the event that produced it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, Final, NamedTuple, TypeAlias
 

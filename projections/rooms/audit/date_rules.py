@@ -3,8 +3,6 @@
 Each function returns a problem, worded to follow the name of the transaction, or None.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from functools import lru_cache
 from itertools import chain

@@ -3,8 +3,6 @@
 It shares no code with the decisions. Sets of times are those of `checked_calendar`.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import replace

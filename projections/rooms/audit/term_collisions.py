@@ -3,8 +3,6 @@
 Older releases allowed this, so a collision does not make a log invalid.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from datetime import date
 from functools import cache, reduce

@@ -1,7 +1,5 @@
 """Internal: limit an audit to some terms. A term's rules do not depend on the requests of other terms."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import Final
@@ -97,5 +95,5 @@ class TermFilter:
             if isinstance(correction, events.Corrected) and (correction.changes or correction.amendments):
                 self.has_skipped_changes = True
             return True
-        except (LookupError, TypeError):
+        except LookupError, TypeError:
             return False  # the checker reports a malformed event

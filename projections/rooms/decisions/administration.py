@@ -1,7 +1,5 @@
 """Decide administrative commands: release rooms, close a term and record an alert."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 
 from es.machine import Accepted, Decision, ReadResult

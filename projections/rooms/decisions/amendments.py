@@ -1,7 +1,5 @@
 """Translate an amendment to edits of a booking's `Series`. Meetings outside its dates stay as they are."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import timedelta

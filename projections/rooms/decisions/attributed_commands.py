@@ -4,8 +4,6 @@ The server has already checked that the command's role may send it (`nodes.rooms
 the grant or person has that role, which only the primary knows for certain: a web interface may be behind.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, Final
 

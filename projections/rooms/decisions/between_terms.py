@@ -4,8 +4,6 @@ A year overlaps every term, so a booking in it could otherwise take a draft's ro
 decided events are judged, so that no kind of command can bypass the rule, and retries keep their first answer.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from datetime import date
 from typing import Any

@@ -1,7 +1,5 @@
 """Find the pending request that keeps a section from getting a room. Internal."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Container
 from typing import NamedTuple

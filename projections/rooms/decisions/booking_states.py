@@ -1,7 +1,5 @@
 """Internal: the states of the bookings before and after an event that has been decided but not applied."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from es.machine import Event

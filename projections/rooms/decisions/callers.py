@@ -1,7 +1,5 @@
 """Internal: the role in which a command was sent, as a term's rules see it."""
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 from projections.rooms.directory.state import Directory

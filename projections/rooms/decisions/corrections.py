@@ -1,7 +1,5 @@
 """Decide room corrections: move allocations, release rooms, close or reopen rooms, and amend requests."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import chain

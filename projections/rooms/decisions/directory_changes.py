@@ -4,8 +4,6 @@ No transaction id is stored, so a retry is recognized only by its content, and a
 change. Field formats are checked when the message is decoded.
 """
 
-from __future__ import annotations
-
 from es.limits import DECISION_EVENTS_MAX
 from es.machine import Accepted, Decision, Event, ReadResult, Refused
 from projections.rooms import commands

@@ -1,7 +1,5 @@
 """Internal: give enough seats to the bookings with a headcount that a correction displaces or amends."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

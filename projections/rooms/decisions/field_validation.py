@@ -1,7 +1,5 @@
 """Validate the fields of a request, and build the error messages that refer to them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Sequence
 from functools import lru_cache, partial

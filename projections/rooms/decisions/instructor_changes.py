@@ -1,7 +1,5 @@
 """Internal: the one change that an instructor may make to a class, which is to cancel a single future meeting."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -3,8 +3,6 @@
 These parts of the rule lock-past apply from format level 3.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import timedelta
 from typing import Any

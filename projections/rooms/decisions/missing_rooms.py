@@ -1,7 +1,5 @@
 """Determine which rooms a rescheduled section needs for its new meetings, and which ones it should prefer."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Internal: refuse a correction that finds no room for some meetings."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Decide an operator's command to open a term or replace its room list."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import product
 from typing import Final

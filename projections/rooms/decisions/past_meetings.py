@@ -3,8 +3,6 @@
 An exact amendment states its result, which may have been computed before another change of the same request.
 """
 
-from __future__ import annotations
-
 from datetime import date
 
 from projections.rooms.correction_results import CorrectedAllocation

@@ -4,8 +4,6 @@ These are requests that misspell a term, duplicate an allocation that the progra
 no room in the catalog meets.
 """
 
-from __future__ import annotations
-
 from itertools import accumulate
 
 from projections.rooms import commands

@@ -4,8 +4,6 @@ A quota that frees up by itself produces BUSY, and the client should retry. Any 
 a message that says how to resolve it.
 """
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 from projections.rooms.commands import BUSY, LIMIT_REACHED, Reserve

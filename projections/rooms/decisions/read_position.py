@@ -1,7 +1,5 @@
 """Internal: refuse a change that was planned from an outdated booking (optimistic concurrency control)."""
 
-from __future__ import annotations
-
 from projections.rooms.commands import (
     INVALID,
     OVERTAKEN,

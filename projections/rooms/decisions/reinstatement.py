@@ -1,7 +1,5 @@
 """Decide whether a booking that an import released can have its rooms again."""
 
-from __future__ import annotations
-
 from es.machine import Accepted, Decision, Event, ReadResult, Refused
 from es.name_validation import is_name
 from projections.rooms import commands, events

@@ -1,7 +1,5 @@
 """Choose rooms for the steps of a correction that name none."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import cache

@@ -5,8 +5,6 @@ send only a name. Once the directory is active, the primary gives a program one 
 retry is recognized by its program's name.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from projections.rooms.commands import INVALID, SIMILAR_NAME, Reserve, Result

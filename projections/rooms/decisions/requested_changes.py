@@ -1,7 +1,5 @@
 """Validate a correction's fields, and resolve its changes and amendments to allocations, rooms and times."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from functools import lru_cache

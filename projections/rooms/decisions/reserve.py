@@ -4,8 +4,6 @@ Each function returns the events that a command causes, or a reply without event
 invalid input is refused rather than raised.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from datetime import date, datetime

@@ -1,7 +1,5 @@
 """Build the results of room requests, for a first answer and again for a retry."""
 
-from __future__ import annotations
-
 from es.machine import Event
 from projections.rooms import commands, events
 from projections.rooms.commands import DetailedReason, Result

@@ -1,7 +1,5 @@
 """Answer a room request whose transaction id is already known (requirement A10)."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date
 from typing import Final

@@ -3,8 +3,6 @@
 A request that needs approval is a hold that lasts for days, and that only a coordinator or an operator may confirm.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """List who uses each room of a term, and find collisions within a term and between terms that share rooms."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple

@@ -4,8 +4,6 @@ A change is decided as usual and then judged by its effect on the meetings, so t
 rule. Retries cause no events, and therefore get their first answer even if the rules have changed since.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """A scratch copy of a term's occupancy, on which a correction is tried."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from copy import copy
 

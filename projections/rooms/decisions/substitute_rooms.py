@@ -4,8 +4,6 @@ No event can reserve a room for only some meetings. The request is therefore res
 the room is free, and a correction in the same decision restores its own times and moves the other meetings.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterator
 from datetime import date

@@ -1,7 +1,5 @@
 """Internal: keep requests out of mistyped terms and sample rooms, once a cluster has real rooms."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from projections.rooms.decisions.field_validation import term_reason, truncate_reason

@@ -1,7 +1,5 @@
 """Decide an operator's command to set or change the dates of a term."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Mapping
 from datetime import date

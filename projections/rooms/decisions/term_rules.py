@@ -1,7 +1,5 @@
 """Internal: decide an operator's command to set or change the rules of a term."""
 
-from __future__ import annotations
-
 from datetime import date
 
 from es.machine import Accepted, Decision, Event, ReadResult

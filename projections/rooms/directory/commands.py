@@ -1,7 +1,5 @@
 """The command that changes the directory, and the result codes that concern the directory."""
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 from projections.rooms.directory.events import DirectoryChange

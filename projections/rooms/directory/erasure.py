@@ -1,7 +1,5 @@
 """Internal: orders to erase a person, and the pseudonyms that replace the person in the log."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

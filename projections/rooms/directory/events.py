@@ -1,7 +1,5 @@
 """The events of the directory. A client proposes each one in a `ChangeDirectory` command, except `ProgramAliased`."""
 
-from __future__ import annotations
-
 from typing import Any, Final, NamedTuple, get_args
 
 from projections.rooms.directory.format_levels import (

@@ -4,8 +4,6 @@ Older releases halt at what they cannot read, so a release keeps to the log's le
 raises it. They also halt at the event that raises it, and therefore never misread a later event.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from es.machine import UnknownEvent

@@ -1,7 +1,5 @@
 """Grants: the sign-in links with their sessions, API tokens and calendar feeds that give access to a web interface."""
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 LINK: Final = "link"

@@ -1,7 +1,5 @@
 """Internal: the answers that imports keep for later lists, and their limits."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Internal: the people in the directory, with their roles, blocks and bindings to an identity provider."""
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 from projections.rooms.directory.grants import LINK, TOKEN, Grant

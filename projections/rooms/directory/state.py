@@ -1,7 +1,5 @@
 """The state of the directory. The write model and the request history each hold one."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Any, Final
 

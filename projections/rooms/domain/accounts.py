@@ -1,7 +1,5 @@
 """Internal: accounts, which identify people. An account is a full email address in lower case."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable
 from typing import Final

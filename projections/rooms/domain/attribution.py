@@ -1,7 +1,5 @@
 """Who made a request, and the import or API call that it belongs to."""
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 LINK: Final = "link"

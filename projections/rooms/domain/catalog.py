@@ -11,8 +11,6 @@ Version 1 stores plain rows. Catalogs that need more use a string table, which h
 and rows that index into it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cache, reduce

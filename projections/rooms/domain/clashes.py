@@ -1,7 +1,5 @@
 """Internal: find the times at which a change puts an instructor in two classes at once."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from datetime import date
 from functools import cache

@@ -1,7 +1,5 @@
 """The dates to which a change applies. In a running term, the default is from today on."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import Final, NamedTuple
 

@@ -1,7 +1,5 @@
 """Times together with a term's calendar, for showing them as dates."""
 
-from __future__ import annotations
-
 from datetime import date
 from functools import lru_cache
 from itertools import groupby

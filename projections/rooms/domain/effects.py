@@ -3,8 +3,6 @@
 Previews and answers both come from `effect_between`, so they name the same meetings whatever the operation was.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import date
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 It needs only two states of a booking and a moment, so a decision can use it as well as a query.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 from projections.rooms.domain.dated_times import DatedTimes

@@ -1,7 +1,5 @@
 """Internal: the enrollments of a booking, which are stored by day but belong to its meetings."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from itertools import pairwise
 from typing import Final

@@ -1,11 +1,7 @@
 """Internal: the decorator with which an event class declares how it is stored."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
-from typing import Final, NamedTuple, TypeVar
-
-T = TypeVar("T")
+from typing import Final, NamedTuple
 
 
 class EventDeclaration(NamedTuple):
@@ -17,7 +13,7 @@ class EventDeclaration(NamedTuple):
 DECLARATIONS: Final[dict[type, EventDeclaration]] = {}
 
 
-def event_type(
+def event_type[T](
     *, older_lengths: Sequence[int] = (), levels: Sequence[int] = (), is_attributed: bool = True
 ) -> Callable[[type[T]], type[T]]:
     """Declare an event.

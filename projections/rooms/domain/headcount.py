@@ -3,8 +3,6 @@
 A request for zero classrooms and zero labs is *spread*: it gets as many classrooms as its headcount needs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 from projections.rooms.domain.catalog import Catalog, Room

@@ -1,7 +1,5 @@
 """Internal: read the accounts of a booking's instructors as people type them."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -4,8 +4,6 @@ An instructor has a set of times, and teaches the meetings that begin within it.
 so that "from week 5 on" still applies if the series is extended.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from datetime import timedelta
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Size limits and quotas of the rooms application."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 

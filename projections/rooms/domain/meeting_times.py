@@ -4,8 +4,6 @@ Weeks are counted from the first week of the term. Only this module and the chec
 other modules treat it as opaque.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence

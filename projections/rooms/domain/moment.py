@@ -1,7 +1,5 @@
 """Internal: the local date and time of an event, on the clock by which meetings begin and end."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import UTC, date, datetime, timedelta, tzinfo
 from functools import lru_cache

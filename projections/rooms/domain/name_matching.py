@@ -4,8 +4,6 @@ The log stores every name exactly as it was sent. Matching is used to ask the us
 it never merges two programs.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """What an imported request records about its row, so that the next import can tell who changed what."""
 
-from __future__ import annotations
-
 from functools import lru_cache
 from hashlib import blake2b
 from typing import Final, NamedTuple
@@ -169,7 +167,7 @@ class Origin(NamedTuple):
                 question_texts(origin) if QUESTION in texts else (),
                 "unfinished" in texts,
             )
-        except (KeyError, ValueError):
+        except KeyError, ValueError:
             return None
 
 

@@ -1,7 +1,5 @@
 """Combine two states of a booking, for an undo that leaves the meetings of a period as they took place. Internal."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date, timedelta
 from typing import Final

@@ -5,8 +5,6 @@ weeks 1 to WEEKS_MAX. "Every week except 7 and 8" is therefore an ordinary set t
 extended. `term_calendar.times_within_term` reduces a set to the days on which it takes effect.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import lru_cache, reduce

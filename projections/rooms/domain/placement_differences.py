@@ -1,7 +1,5 @@
 """Internal: compare two sets of placements, and derive the moves between them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from projections.rooms.domain.periods import Times

@@ -4,8 +4,6 @@ These functions define what a `Corrected` event means. They do not consult the t
 from the events alone. Changing them would change the meaning of stored logs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from functools import lru_cache
 from itertools import pairwise

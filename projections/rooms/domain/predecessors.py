@@ -3,8 +3,6 @@
 Instructors, enrollments and rooms all follow this one pairing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import lru_cache
 from typing import Any, Final, TypeAlias

@@ -1,7 +1,5 @@
 """Internal: the question that an import leaves in a booking's origin if it cannot apply the booking's row."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection
 from typing import Final, NamedTuple
@@ -98,7 +96,7 @@ class Question(NamedTuple):
                 str(content["overruled"]),
                 tuple(map(str, content["unbooked"])),
             )
-        except (AttributeError, KeyError, RecursionError, TypeError, ValueError):
+        except AttributeError, KeyError, RecursionError, TypeError, ValueError:
             return None
         return question if question.listed else None
 

@@ -4,8 +4,6 @@ Messages carry dates, so that clients need no calendar. The primary converts the
 does not depend on this module.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import date, timedelta

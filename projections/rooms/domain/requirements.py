@@ -1,7 +1,5 @@
 """The requirements of a room request, and their stored form."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import date
 from itertools import compress

@@ -4,8 +4,6 @@ As in iCalendar (RFC 5545, RECURRENCE-ID), an exception names a regular meeting 
 stored schedule stays authoritative, so replay does not depend on this module. Internal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Convert an edited `Series` to the requirements that are stored. Internal."""
 
-from __future__ import annotations
-
 from projections.rooms.domain.limits import DATES_MAX
 from projections.rooms.domain.requested_dates import weekly_summary, with_schedule
 from projections.rooms.domain.requirements import Requirements

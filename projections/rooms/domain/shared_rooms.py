@@ -1,7 +1,5 @@
 """Match the rooms of two terms' catalogs. A room id in both is the same room, and so are a joined room's parts."""
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 from projections.rooms.domain.catalog import Catalog, positions_in

@@ -4,8 +4,6 @@ A room is *nearly free* for a class if it is taken on at most a third of the dat
 it. A weekly booking therefore blocks the room, but a talk or a closure of a few weeks does not.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from typing import Final, NamedTuple
 

@@ -1,7 +1,5 @@
 """The calendar of a term: its first day, last day and breaks, and conversions between dates and numbered weeks."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from datetime import date, timedelta

@@ -1,7 +1,5 @@
 """A term's rules, the roles that they apply to, and the check that the primary and the forms share."""
 
-from __future__ import annotations
-
 import unicodedata
 from collections.abc import Iterable, Mapping
 from datetime import date, timedelta

@@ -1,7 +1,5 @@
 """The stored form of transaction ids, and the keys used to look transactions up (requirement A10)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from hashlib import blake2b, sha256
 

@@ -1,18 +1,14 @@
 """Add fields to a released named tuple without breaking the programs that unpack it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial, wraps
 from itertools import accumulate, chain
-from typing import Any, TypeVar
-
-T = TypeVar("T", bound=tuple[Any, ...])
+from typing import Any
 
 _new_tuple = tuple.__new__
 
 
-def added_fields(*names: str, later: Sequence[Sequence[str]] = ()) -> Callable[[type[T]], type[T]]:
+def added_fields[T: tuple[Any, ...]](*names: str, later: Sequence[Sequence[str]] = ()) -> Callable[[type[T]], type[T]]:
     """Mark the last fields of a named tuple as added after its release.
 
     `names` were added first, and each group in `later` by a further release. An instance leaves out the last groups
@@ -93,7 +89,7 @@ def added_fields(*names: str, later: Sequence[Sequence[str]] = ()) -> Callable[[
     return decorate
 
 
-def tuple_builder(tuple_type: type[T]) -> Callable[[tuple[Any, ...]], T]:
+def tuple_builder[T: tuple[Any, ...]](tuple_type: type[T]) -> Callable[[tuple[Any, ...]], T]:
     """Return a function that builds a named tuple from a plain tuple of all its fields, faster than calling the class.
 
     It does not check their number.

@@ -1,7 +1,5 @@
 """Internal: years, the terms that take the bookings that fit in no other term, and the gaps between terms."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import date, timedelta
 from typing import Final, NamedTuple

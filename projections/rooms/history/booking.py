@@ -1,7 +1,5 @@
 """Internal: a booking as of an event, and its timeline. Queries, commands and pages read the history through these."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import Final, NamedTuple
 

@@ -5,8 +5,6 @@ object per request would need. Values that many rows share, such as the requesti
 `TermRoomHistory` indexes the requests by room.
 """
 
-from __future__ import annotations
-
 from array import array
 from bisect import bisect_left, bisect_right
 from collections import defaultdict

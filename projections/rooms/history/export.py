@@ -1,7 +1,5 @@
 """Convert committed events to JSON for `aulario log export`, resolving stored numbers to names."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from functools import lru_cache
 from typing import Any, Final

@@ -6,8 +6,6 @@ order). The program provides the reply that it received (`FinalReply`). Timestam
 duration is None if no process measured it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field, fields
 from typing import Any, Final, NamedTuple, TypeAlias

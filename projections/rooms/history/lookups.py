@@ -1,7 +1,5 @@
 """Internal: find the bookings and steps of a history by number, id, term, room or event."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from collections.abc import Set as AbstractSet

@@ -4,8 +4,6 @@ The index only grows, so it may return too many rows but never too few. A term i
 only the rows of new events are added. Snapshots omit the index.
 """
 
-from __future__ import annotations
-
 import os
 import threading
 from array import array

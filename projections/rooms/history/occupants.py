@@ -1,7 +1,5 @@
 """Internal: find who occupies a term's rooms after an event."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence

@@ -4,8 +4,6 @@ A closed term's parameters are kept compressed until one of them is first read.
 Code that concerns one term should use `parameters_of_term` and `term_of`, which leave the other terms compressed.
 """
 
-from __future__ import annotations
-
 from array import array
 from collections.abc import Collection, Iterator, Sequence
 from typing import Any, overload

@@ -3,14 +3,12 @@
 Values that many requests share are interned.
 """
 
-from __future__ import annotations
-
 from array import array
 from bisect import bisect_right
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from functools import lru_cache
 from operator import itemgetter
-from typing import Any, Generic, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from es.codec import Plain
 from projections.rooms.domain.catalog import Catalog, positions_in
@@ -20,8 +18,6 @@ from projections.rooms.domain.placements import Placements
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar, requested_times
 from projections.rooms.events import Released
-
-_Value = TypeVar("_Value", bound=Hashable)
 
 
 class Requester(NamedTuple):
@@ -132,26 +128,26 @@ class ClosureChange(NamedTuple):
     closes: bool
 
 
-class InternedValues(Generic[_Value]):
+class InternedValues[Value: Hashable]:
     """A table that stores each distinct value once and identifies it by its index."""
 
     def __init__(self) -> None:
-        self.values: list[_Value] = []
-        self._index_by_value: dict[_Value, int] = {}
+        self.values: list[Value] = []
+        self._index_by_value: dict[Value, int] = {}
 
-    def intern(self, value: _Value) -> int:
+    def intern(self, value: Value) -> int:
         """Return the index of a value in `values`, adding the value if it is new."""
         number = self._index_by_value.setdefault(value, len(self.values))
         if number == len(self.values):
             self.values.append(value)
         return number
 
-    def intern_fields(self, make: Callable[..., _Value], fields: Any) -> int:
+    def intern_fields(self, make: Callable[..., Value], fields: Any) -> int:
         """Return the index in `values` of the named tuple `make(*fields)`, creating it only if it is new."""
         number = self._index_by_value.get(fields)
         return self.intern(make(*fields)) if number is None else number
 
-    def restore(self, values: Iterable[_Value]) -> None:
+    def restore(self, values: Iterable[Value]) -> None:
         """Replace the table's content with values from a snapshot."""
         self.values = list(values)
         self._index_by_value = {value: number for number, value in enumerate(self.values)}

@@ -1,7 +1,5 @@
 """Internal: what the request history keeps about the terms with rules, and about the requesters' bookings."""
 
-from __future__ import annotations
-
 from array import array
 from bisect import bisect_left
 from dataclasses import dataclass, field

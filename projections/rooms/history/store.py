@@ -3,8 +3,6 @@
 This module applies the events. Readers look up a `Booking` (see `lookups`), and read its values and its timeline.
 """
 
-from __future__ import annotations
-
 from array import array
 from collections.abc import Iterable
 from typing import Any, Final, TypeAlias

@@ -4,8 +4,6 @@ A booking keeps the list that it came from. The log does not name that list's ki
 classes marks its short rows with `is_beside_classes`.
 """
 
-from __future__ import annotations
-
 from projections.rooms.domain.limits import TEST_WEEKS_MAX
 from projections.rooms.domain.meeting_times import is_weekly
 from projections.rooms.domain.origin import Origin

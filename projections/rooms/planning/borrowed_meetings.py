@@ -4,8 +4,6 @@ Such a row is a finished part of a class, or states a meeting that was reschedul
 own meetings, which need not be the booking's current ones.
 """
 
-from __future__ import annotations
-
 from projections.rooms.domain.origin import stated_times
 from projections.rooms.domain.periods import NEVER, Times
 from projections.rooms.domain.term_calendar import TermCalendar, requested_times

@@ -1,7 +1,5 @@
 """The released interface for matching rows to existing requests. Imports use `list_comparison`, and so does this."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 

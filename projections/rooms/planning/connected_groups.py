@@ -1,18 +1,13 @@
 """Internal: find the connected components of members that share keys."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterator, Mapping
-from typing import TypeVar
-
-_Member = TypeVar("_Member")
 
 
-def connected_groups(keys_by_member: Mapping[_Member, Collection[Hashable]]) -> Iterator[list[_Member]]:
+def connected_groups[Member](keys_by_member: Mapping[Member, Collection[Hashable]]) -> Iterator[list[Member]]:
     """Yield the groups of members that common keys connect."""
-    members_by_key = defaultdict[Hashable, list[_Member]](list)
-    seen = set[_Member]()
+    members_by_key = defaultdict[Hashable, list[Member]](list)
+    seen = set[Member]()
     for member, keys in keys_by_member.items():
         for key in keys:
             members_by_key[key].append(member)

@@ -1,7 +1,5 @@
 """Preview a correction, a release or a change of a term's dates by deciding it without applying it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from datetime import date
 from typing import NamedTuple

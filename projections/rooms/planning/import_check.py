@@ -5,8 +5,6 @@ The check compares a section's coming meetings before and after the dry run. It 
 booking and its origin.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass

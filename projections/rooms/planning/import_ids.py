@@ -1,7 +1,5 @@
 """The transaction ids of imported requests. They derive from a row's content, and must not change between releases."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from typing import Final, TypeAlias

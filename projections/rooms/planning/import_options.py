@@ -1,7 +1,5 @@
 """What an import depends on besides its rows: the user's choices, and facts that the servers' state lacks."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import NamedTuple
 

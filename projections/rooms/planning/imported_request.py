@@ -1,7 +1,5 @@
 """A request that was read from a row of a list."""
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.headcount import headcount_as_seats, with_headcount

@@ -1,7 +1,5 @@
 """Preview an import: plan its rooms, then run the real decisions on a copy of the servers' state."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from copy import copy
 from functools import partial

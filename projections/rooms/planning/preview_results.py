@@ -1,7 +1,5 @@
 """The previewed results of an import, and the steps that produce them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from datetime import date
 from typing import NamedTuple, TypeAlias

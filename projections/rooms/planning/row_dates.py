@@ -1,7 +1,5 @@
 """Compare the dates of an imported row with those of its existing request, and amend one to match the other."""
 
-from __future__ import annotations
-
 from datetime import date
 from functools import lru_cache
 

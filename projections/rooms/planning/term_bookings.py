@@ -1,7 +1,5 @@
 """The requests of a term as an import sees them: which ones a list made, and with which values."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace

@@ -5,8 +5,6 @@ A policy sees only the catalog, the free rooms and the request. Each decision re
 new one with a new name and number instead.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Final, NamedTuple
 

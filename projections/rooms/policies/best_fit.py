@@ -4,8 +4,6 @@ Labels are compared in normalized form (`name_matching.normalize_name`). A room'
 labels. Sets of rooms are bitmasks with one bit per catalog position.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Internal: choose rooms for a group that may be spread over several, such as an exam."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import lru_cache
 from itertools import accumulate

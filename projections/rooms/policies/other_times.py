@@ -1,7 +1,5 @@
 """Suggest other meeting times for a section that gets no room."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from datetime import timedelta

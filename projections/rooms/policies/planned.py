@@ -1,7 +1,5 @@
 """The policy for a request that names the room which a plan chose for it (`planning.solver.planner`)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import lru_cache
 

@@ -1,7 +1,5 @@
 """Query confirmed allocations by term, each room's history, and the changes since an event (requirement A17)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import date

@@ -3,8 +3,6 @@
 The results equal those of `projections.rooms.queries.allocations`, which commands and pages use.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Query which rooms are free: on each hour of a day, or for the meetings of a section."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from datetime import date

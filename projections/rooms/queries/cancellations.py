@@ -4,8 +4,6 @@ Cancelling a meeting and all later ones gives the series an earlier last day. Th
 those meetings, so they are read from the booking's history.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Hashable, Mapping
 from dataclasses import replace
 from datetime import date

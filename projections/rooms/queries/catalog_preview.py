@@ -1,7 +1,5 @@
 """Preview the effect of replacing the room list of an open term."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 

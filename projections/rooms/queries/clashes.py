@@ -1,7 +1,5 @@
 """Internal: the clashes of a booking or a correction with the other classes in a history."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import date
 from functools import partial

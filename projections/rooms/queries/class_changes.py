@@ -1,7 +1,5 @@
 """Internal: follow each class across the bookings that replace each other, and compare its instructors' meetings."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable, Iterator, Sequence
 from itertools import chain

@@ -3,8 +3,6 @@
 Closed terms and past dates count too, unlike in `other_closures`.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from collections.abc import Set as AbstractSet

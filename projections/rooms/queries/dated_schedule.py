@@ -1,7 +1,5 @@
 """Query what happens on a date in a room or for a request: meetings, closures, and moved or cancelled meetings."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from datetime import date, timedelta
 from functools import cache, cached_property, lru_cache, partial

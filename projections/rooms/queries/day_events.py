@@ -1,7 +1,5 @@
 """Internal: query a day's events, which are all meetings except those of weekly classes."""
 
-from __future__ import annotations
-
 from datetime import date
 
 from projections.rooms.domain.requested_dates import is_single_date

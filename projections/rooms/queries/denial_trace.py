@@ -1,7 +1,5 @@
 """Internal: which requests took the place of denied ones. *Today*, personal calendars and mail share this rule."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Read the effects of a logged correction, release or change of a term's dates."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 
 from projections.rooms.domain.effects import BookingEffect, BookingState, effect_between, sort_effects

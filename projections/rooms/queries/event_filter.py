@@ -1,7 +1,5 @@
 """Select the log events that affected a room, the meetings of a date, a faculty, a program or a term."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import date
 from functools import cache, cached_property

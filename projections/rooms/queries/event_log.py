@@ -1,7 +1,5 @@
 """Queries for the paged list of log events, newest first."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from itertools import islice, takewhile
 from typing import Any, NamedTuple

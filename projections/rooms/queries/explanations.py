@@ -4,8 +4,6 @@ The policy that decided the request is run again on the rooms that were free jus
 request did not get are listed with the requests that occupied them.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from functools import reduce

@@ -1,7 +1,5 @@
 """Find what an import changed, and what would reverse each change."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from enum import StrEnum
 from typing import NamedTuple

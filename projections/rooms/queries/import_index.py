@@ -1,7 +1,5 @@
 """Internal: keep each term's imports and their summaries, so that a long-running reader reads each event once."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from projections.rooms.history.store import RequestHistory

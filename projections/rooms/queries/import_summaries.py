@@ -1,7 +1,5 @@
 """Internal: list the imports in the log, and count what each one did."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass, field
 from typing import NamedTuple

@@ -4,8 +4,6 @@ A recipient is `faculty:ID`, or `owner:NAME` for a requester or an instructor. T
 the range's last event, so any web interface can continue the mail of another.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from itertools import chain

@@ -4,8 +4,6 @@ A large term has tens of thousands of allocations but only hundreds of distinct 
 once per group.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import cache
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Internal: the closures of other terms that keep a term's rooms closed."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import date
 

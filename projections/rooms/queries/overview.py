@@ -1,7 +1,5 @@
 """Build the overview that the start page and `aulario today` show."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import NamedTuple
 

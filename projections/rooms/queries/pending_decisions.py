@@ -1,7 +1,5 @@
 """List what needs a decision in a term: sections with a problem of rooms or people, and closed rooms."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from datetime import date

@@ -1,7 +1,5 @@
 """Find the events and requests of a person or API token."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from es.name_validation import fold_for_search

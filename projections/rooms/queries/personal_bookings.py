@@ -1,7 +1,5 @@
 """Internal: the bookings that a person asked for or teaches, and their meetings. Pages, feeds and mail use these."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from projections.rooms.domain.effects import BookingState

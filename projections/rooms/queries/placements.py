@@ -1,7 +1,5 @@
 """Query a term by date: placements, closures, the meetings of a day, and sections that need a decision."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from datetime import date, timedelta
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Apply exported limited corrections and amendments to the allocations of `queries.allocations_from_export`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Final
 

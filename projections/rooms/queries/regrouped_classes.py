@@ -1,7 +1,5 @@
 """Internal: find the bookings that an import added or released in order to divide or combine classes."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Internal: compare bookings with their replacements meeting by meeting, however they are divided or combined."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from itertools import product

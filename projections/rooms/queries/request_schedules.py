@@ -1,7 +1,5 @@
 """Query when one request has each of its rooms, how corrections changed that, and when each room is booked."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from datetime import date

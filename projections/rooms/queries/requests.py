@@ -1,7 +1,5 @@
 """Query the lifecycle of requests: what was requested, what was proposed and how it ended."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from datetime import date
 from itertools import chain, islice

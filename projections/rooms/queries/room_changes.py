@@ -1,7 +1,5 @@
 """Track which rooms new events have affected, so that results cached for the other rooms stay valid."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

@@ -1,7 +1,5 @@
 """List a term's rooms, including joined rooms, and select them by feature and time."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from datetime import date, datetime, time, timedelta
 

@@ -1,7 +1,5 @@
 """Query the state and occupants of a term's rooms as of any event."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence, Set
 from datetime import date

@@ -1,7 +1,5 @@
 """List what occupies a term's rooms: its requests, the past meetings of released ones, and overlapping terms."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator
 from datetime import date
 from functools import cache, partial

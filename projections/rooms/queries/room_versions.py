@@ -1,7 +1,5 @@
 """Internal: an allocation's rooms after each step of its timeline, in the form in which listings compare them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from datetime import date
 from typing import Final, NamedTuple

@@ -1,7 +1,5 @@
 """Explain why a request lacked rooms: what blocked each suitable room, and what would help now."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from datetime import date
 from enum import StrEnum

@@ -1,7 +1,5 @@
 """Internal: find the nearly free rooms of a series."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cache
 

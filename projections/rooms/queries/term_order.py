@@ -4,8 +4,6 @@ Pages follow the calendar. The current term never advances by itself, because a 
 term's list into the next.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from datetime import date
 

@@ -1,7 +1,5 @@
 """Query the weekly timetable of a term, room, building or program."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import date
 from typing import Final, NamedTuple

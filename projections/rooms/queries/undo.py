@@ -1,7 +1,5 @@
 """Compute the correction that reverses an earlier one."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import filterfalse

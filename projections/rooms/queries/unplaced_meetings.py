@@ -1,7 +1,5 @@
 """Internal: the coming meetings of a confirmed booking that have no room, and the rooms that are free for them."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property

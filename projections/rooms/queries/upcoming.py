@@ -5,8 +5,6 @@ holding for the whole term. A section that was moved from today therefore appear
 between two rooms. Never use these results to answer a question about a past date.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import date, timedelta
 from functools import lru_cache

@@ -1,14 +1,12 @@
 """Compute the time and seat utilization of a term's rooms."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from fractions import Fraction
 from functools import cache
 from itertools import pairwise
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from projections.rooms.domain.catalog import Room, positions_in
 from projections.rooms.domain.meeting_times import (
@@ -24,8 +22,6 @@ from projections.rooms.domain.requested_dates import times_by_enrollment
 from projections.rooms.domain.term_calendar import is_weekly
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.room_uses import occupants, uses_in_other_terms
-
-_Key = TypeVar("_Key", bound=Hashable)
 
 _SLOTS_AN_HOUR: Final = 60 // SLOT_MINUTES
 _SIZE_LIMITS: Final = (0, 20, 40, 60, 100, 200)
@@ -132,8 +128,8 @@ class UtilizationQuery:
         }
         return dict(sorted(utilization_by_faculty.items(), key=lambda item: (-item[1].used, item[0])))
 
-    def _group_by(self, key: Callable[[RoomUsage], _Key]) -> Mapping[_Key, Sequence[RoomUsage]]:
-        groups: defaultdict[_Key, list[RoomUsage]] = defaultdict(list)
+    def _group_by[Key: Hashable](self, key: Callable[[RoomUsage], Key]) -> Mapping[Key, Sequence[RoomUsage]]:
+        groups: defaultdict[Key, list[RoomUsage]] = defaultdict(list)
         for usage in self.stays:
             groups[key(usage)].append(usage)
         return groups

@@ -3,8 +3,6 @@
 A *note* is free text that a lecturer wrote: a detail of their request, or their reason for a cancellation.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import Any, Final, NamedTuple
 

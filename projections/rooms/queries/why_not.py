@@ -1,7 +1,5 @@
 """Internal: find out why a booking did not get a certain room, as of its decision."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import chain
 from typing import NamedTuple

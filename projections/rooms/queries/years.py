@@ -1,7 +1,5 @@
 """Internal: find the years in the log, and the gaps in which they can be open to faculties and lecturers."""
 
-from __future__ import annotations
-
 from datetime import date
 
 from projections.rooms.domain.term_calendar import TermCalendar

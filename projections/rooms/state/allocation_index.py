@@ -1,7 +1,5 @@
 """Internal: find a term's allocations by room, program or schedule, without unpacking their stored outcomes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from functools import lru_cache
 from typing import NamedTuple

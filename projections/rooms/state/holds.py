@@ -1,7 +1,5 @@
 """Holds: rooms reserved for proposals that await an answer, indexed by transaction and by deadline (requirement A9)."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from heapq import heapify, heappop, heappush
 from itertools import chain

@@ -1,7 +1,5 @@
 """Internal: the events that last changed the bookings of one term, from format level 3."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple, TypeAlias
 

@@ -1,7 +1,5 @@
 """Compact records of completed transactions, kept to answer retries idempotently (requirement A10)."""
 
-from __future__ import annotations
-
 from typing import Any, Final, NamedTuple
 
 import msgpack

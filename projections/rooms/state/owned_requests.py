@@ -1,7 +1,5 @@
 """Internal: the owners of the bookings that requesters have asked for in one term."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple, TypeAlias

@@ -6,8 +6,6 @@ one. Nothing is reserved in advance, so no capacity lies idle. This is the dynam
 Hahne for shared buffers.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import Any
 

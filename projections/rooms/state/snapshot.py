@@ -4,8 +4,6 @@ Derived data is not saved. `load` rebuilds it by reapplying each allocation and 
 that no room was lost (requirement A14).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any, Final
 

@@ -3,8 +3,6 @@
 Also checks that every room is accounted for (requirement A14).
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import lru_cache

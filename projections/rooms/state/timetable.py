@@ -1,7 +1,5 @@
 """The occupancy of the rooms that are allocated or closed by the hour."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache, reduce

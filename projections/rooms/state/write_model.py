@@ -5,8 +5,6 @@ afterwards. `apply_event` cannot reject an event: an event that is inconsistent 
 stops the process.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, insort
 from collections.abc import Callable, Iterable, Iterator
 from functools import lru_cache

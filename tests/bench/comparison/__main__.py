@@ -20,8 +20,6 @@ Examples:
   python -m tests.bench.comparison --workload sections --path faculties --no-postgresql --against ../release
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """Measure a checkout of Aulario: a new cluster from `aulario up`, loaded directly or through its ten faculties."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Check a system's answers to the real job, without using its own idea of overlap or fit."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from functools import cache

@@ -4,8 +4,6 @@ This script runs in the checkout that is measured, so it imports only names that
 cluster's directory. For each line of input, which is one phase in JSON, it prints one line of results.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 import time

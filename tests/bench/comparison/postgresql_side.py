@@ -1,7 +1,5 @@
 """Measure PostgreSQL with a synchronous standby, loaded by pgbench with one connection per request in flight."""
 
-from __future__ import annotations
-
 import resource
 import subprocess
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Read the processor time of whole process trees, including the children that have already exited."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from pathlib import Path
@@ -19,7 +17,7 @@ def own_and_children_s(pid: int) -> tuple[float, float]:
         own_s, reaped_s = _stat_s(pid)
         try:
             running_s = sum(map(tree_s, children))
-        except (FileNotFoundError, ProcessLookupError):
+        except FileNotFoundError, ProcessLookupError:
             continue  # a child was reaped meanwhile, which moved its time to the parent's counters
         return own_s, reaped_s + running_s
 

@@ -1,7 +1,5 @@
 """Print the medians of a comparison. Each ratio is the median of the ratios within one round."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Mapping, Sequence
 from itertools import product

@@ -3,8 +3,6 @@
 The real job's distributions are rounded from the timetable and the rooms of a public university's autumn term.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from itertools import accumulate
 from typing import Final, NamedTuple

@@ -1,7 +1,5 @@
 """When an edit by hand stops a list, and when it gives way."""
 
-from __future__ import annotations
-
 from tests.laws.edits import HOURS
 from tests.laws.exceptions.table import allows
 from tests.laws.free_rooms import WITH_COMPUTERS, free_rooms

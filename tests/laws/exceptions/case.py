@@ -1,7 +1,5 @@
 """What an exception's condition knows about a violation."""
 
-from __future__ import annotations
-
 from itertools import combinations, product
 
 from tests.laws.course_list import overlap, times_of_row

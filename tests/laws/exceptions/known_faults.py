@@ -1,7 +1,5 @@
 """Behavior that is wrong, but excused so that a history can go on. `saved/unfixed` has a history for each."""
 
-from __future__ import annotations
-
 from itertools import combinations
 
 from tests.laws.exceptions.table import known_fault

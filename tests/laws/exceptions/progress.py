@@ -1,7 +1,5 @@
 """Why a step may lack its effect, or a row may conflict."""
 
-from __future__ import annotations
-
 from collections import Counter
 from itertools import combinations
 

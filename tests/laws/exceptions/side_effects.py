@@ -1,7 +1,5 @@
 """What a step may change besides what it names, and how it may be reported or undone."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from itertools import combinations, permutations
 

@@ -1,7 +1,5 @@
 """The table of exceptions, and the decorators that fill it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import NamedTuple
 

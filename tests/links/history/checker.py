@@ -5,8 +5,6 @@ writes, so checking linearizability needs no search. Each answer is placed at th
 which leaves the most room for the answers that follow.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_left, bisect_right
 from collections import defaultdict

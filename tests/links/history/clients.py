@@ -1,7 +1,5 @@
 """Clients that use the API, the pages and the commands of one machine, and record what they were told."""
 
-from __future__ import annotations
-
 import json
 import threading
 import time

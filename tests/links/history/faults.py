@@ -1,7 +1,5 @@
 """The faults of the history test. Each lasts for the duration of a `with` block."""
 
-from __future__ import annotations
-
 import os
 import signal
 from contextlib import contextmanager, suppress

@@ -4,8 +4,6 @@ Clients on both servers' machines change and read the same bookings and tokens, 
 and links are cut. `checker.py` then compares their history with the final log.
 """
 
-from __future__ import annotations
-
 import json
 import tempfile
 import threading

@@ -1,7 +1,5 @@
 """The bookings and tokens that the clients compete for, and the record of their operations."""
 
-from __future__ import annotations
-
 import subprocess
 import time
 from collections import Counter

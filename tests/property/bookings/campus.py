@@ -1,7 +1,5 @@
 """Run the real booking code in one process, and convert its values to and from those of the reference model."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import replace
 from datetime import date, datetime, time

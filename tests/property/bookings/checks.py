@@ -1,7 +1,5 @@
 """Assertions that compare the real booking code with the reference model."""
 
-from __future__ import annotations
-
 from es.log.snapshot import state_digest
 from ops.services.calendars.calendar_events import build_dated_events
 from ops.services.calendars.calendar_sections import NO_ROOM, select_sections

@@ -4,8 +4,6 @@ Every other history begins with a booking from `stored_by_fdc11670.json`. That f
 stored after up to six random edits, and the meetings that it listed for them.
 """
 
-from __future__ import annotations
-
 import json
 from datetime import date
 from pathlib import Path

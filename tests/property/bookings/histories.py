@@ -9,8 +9,6 @@ These properties are checked after each operation:
 5. Timetables, feeds, the audit, a replay and a restored snapshot agree. Some of this is checked less often.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import time
@@ -120,7 +118,7 @@ class History:
                 operation = getattr(Operations(self.random, self.campus, self.model, self._corrections), kind)()
             except NotApplicable:
                 continue
-            except (InvalidCorrection, InvalidDates, UndoRefused):
+            except InvalidCorrection, InvalidDates, UndoRefused:
                 return kind, False
             self.log.append(f"{kind} on {self.model.today}: {operation.command}")
             is_request = isinstance(operation.command, Reserve)

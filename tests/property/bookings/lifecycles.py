@@ -3,8 +3,6 @@
 They use their own terms, whose dates overlap each other's but not those of the model's terms.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass
 from uuid import UUID

@@ -1,7 +1,5 @@
 """A naive reference model of bookings, built on sets of dates and minutes. It imports no production code."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from datetime import date, timedelta
 from functools import cache, cached_property

@@ -1,7 +1,5 @@
 """Generate random booking operations, each with the command to send and the expected result."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from datetime import timedelta

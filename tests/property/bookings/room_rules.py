@@ -1,7 +1,5 @@
 """Checks of the room assignments after each kind of operation. Each compares the model before and after it."""
 
-from __future__ import annotations
-
 from itertools import combinations
 
 from tests.property.bookings.model import DAYS, LABS, SEATS, facts, parts

@@ -1,7 +1,5 @@
 """Check that each `lru_cache` of the rooms application returns what a new call would."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import fields, is_dataclass
 from datetime import date

@@ -1,7 +1,5 @@
 """Check that deciding a command leaves the state as it was."""
 
-from __future__ import annotations
-
 import pickle
 from functools import wraps
 from io import BytesIO

@@ -1,7 +1,5 @@
 """Check that the logs which a test wrote replay and restore to the same state."""
 
-from __future__ import annotations
-
 from es.machine import EventNotApplicable
 from es.replication.fold import Fold
 from projections.rooms.audit.checker import check_rooms

@@ -1,7 +1,5 @@
 """Compare objects by their contents, even if their classes compare by identity."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 

@@ -4,8 +4,6 @@ It watches what each test does in its own process. Failures are kept until the t
 exceptions.
 """
 
-from __future__ import annotations
-
 import pytest
 
 

@@ -1,7 +1,5 @@
 """`--replay-checks` fails tests whose own assertions do not notice a fault."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

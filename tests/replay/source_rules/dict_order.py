@@ -1,7 +1,5 @@
 """Find reads of a dict in its own order, if that order may change when a snapshot is restored."""
 
-from __future__ import annotations
-
 import ast
 
 from tests.replay.dict_orders import UNORDERED

@@ -1,7 +1,5 @@
 """Find what a local name may refer to."""
 
-from __future__ import annotations
-
 import ast
 
 

@@ -3,8 +3,6 @@
 Every use of an imported name counts as such a value, unless it is known to be deterministic.
 """
 
-from __future__ import annotations
-
 import ast
 
 from mypy.types import FunctionLike, TypeType

@@ -1,7 +1,5 @@
 """One line for each form that the rules must report, and for harmless forms. This file is read, and never run."""
 
-from __future__ import annotations
-
 import datetime as dates
 import os.path
 import random

@@ -3,8 +3,6 @@
 Every use of a set counts as such a read, unless it is known to be harmless.
 """
 
-from __future__ import annotations
-
 import ast
 
 from mypy.types import CallableType, Instance, TupleType, UnionType, get_proper_type

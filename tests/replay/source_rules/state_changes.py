@@ -1,7 +1,5 @@
 """Find code that changes the replicated state. Only the primary decides, so no backup would repeat such a change."""
 
-from __future__ import annotations
-
 import ast
 
 from mypy.types import NoneType

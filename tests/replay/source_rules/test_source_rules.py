@@ -1,7 +1,5 @@
 """Replicated code is deterministic, and decisions change no state. These rules need no generated input."""
 
-from __future__ import annotations
-
 import pickle
 import subprocess
 import sys

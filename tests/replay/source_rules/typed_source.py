@@ -1,7 +1,5 @@
 """Python's syntax trees, joined by position with the types that mypy infers."""
 
-from __future__ import annotations
-
 import ast
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Apply the rules to files. As a program, this reads pickled arguments and writes the pickled result."""
 
-from __future__ import annotations
-
 import pickle
 import sys
 from importlib import import_module

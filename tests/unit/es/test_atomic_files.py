@@ -1,7 +1,5 @@
 """Replacing and copying files, and flushing their directories."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """The descriptor reserve lets a process open its own files when connections have used up all other descriptors."""
 
-from __future__ import annotations
-
 import errno
 import os
 import resource

@@ -1,7 +1,5 @@
 """The rule for names: identical-looking names have one spelling, and every character is visible."""
 
-from __future__ import annotations
-
 from unicodedata import category, is_normalized, normalize
 
 import pytest

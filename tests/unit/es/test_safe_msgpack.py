@@ -1,7 +1,5 @@
 """Untrusted msgpack is decoded only if it is complete, without trusting its length headers."""
 
-from __future__ import annotations
-
 import tracemalloc
 
 import msgpack

@@ -1,7 +1,5 @@
 """Kill a process just before each of its file operations."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

@@ -1,7 +1,5 @@
 """A server, a witness or a faculty on real sockets, in the test process."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import NamedTuple

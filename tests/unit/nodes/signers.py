@@ -1,7 +1,5 @@
 """Create server keys and signed checkpoints."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from es.log.signed_checkpoint import Checkpoint, SignedCheckpoint, sign

@@ -1,7 +1,5 @@
 """A fault-free simulated cluster, with `a` as primary and `b` as backup, for testing the code around a replica."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from es.codec import Batch

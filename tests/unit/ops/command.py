@@ -1,7 +1,5 @@
 """Run the real command in its own process."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

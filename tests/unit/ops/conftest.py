@@ -1,7 +1,5 @@
 """Directories of stopped clusters: an empty one, and one whose servers have the same short log."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

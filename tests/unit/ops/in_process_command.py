@@ -1,7 +1,5 @@
 """Run a command in the test process."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import click

@@ -1,7 +1,5 @@
 """On a full or read-only disk, a command names the file and the cause in one line and exits with status 3."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from contextlib import suppress

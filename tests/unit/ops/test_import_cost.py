@@ -1,7 +1,5 @@
 """Short commands must avoid unnecessary imports, because importing takes most of their running time."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

@@ -1,7 +1,5 @@
 """The benchmark of the cost of metrics: which methods it disables, and how it compares time slices."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

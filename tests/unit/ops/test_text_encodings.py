@@ -1,7 +1,5 @@
 """Input files in the encodings that editors, spreadsheets and Windows shells use."""
 
-from __future__ import annotations
-
 import json
 from codecs import BOM_UTF8, BOM_UTF16_BE, BOM_UTF16_LE
 from collections.abc import Callable

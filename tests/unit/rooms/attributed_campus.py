@@ -1,7 +1,5 @@
 """A campus whose log records who sent each command."""
 
-from __future__ import annotations
-
 from contextlib import contextmanager
 
 from projections.rooms.directory.commands import ChangeDirectory

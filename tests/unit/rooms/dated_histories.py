@@ -1,7 +1,5 @@
 """Seeded random command sequences with term dates, date-limited corrections, amendments and undo."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from random import Random
 

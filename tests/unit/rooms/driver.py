@@ -1,7 +1,5 @@
 """A minimal kernel that decides commands, writes batches and applies them, without replication."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from typing import Any

@@ -1,7 +1,5 @@
 """Random command sequences that exercise every rule by using few ids and rooms and jumping ahead to deadlines."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The read models of a `Driver`'s log."""
 
-from __future__ import annotations
-
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import AllocationHistory
 from tests.unit.rooms.driver import Driver

@@ -1,7 +1,5 @@
 """A term with rules, and the people who use it. The primary's local time is the log's time."""
 
-from __future__ import annotations
-
 from itertools import count
 
 from projections.rooms.audit.checker import check_rooms

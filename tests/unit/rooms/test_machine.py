@@ -1,7 +1,5 @@
 """Tests of the allocation requirements in tests/requirements.md. Each name starts with the requirement's number."""
 
-from __future__ import annotations
-
 import uuid
 
 import pytest

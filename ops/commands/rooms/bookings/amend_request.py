@@ -1,7 +1,5 @@
 """Find the booking that `aulario change` names, and send the change."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """`aulario approve` and `aulario reject`: answer requesters' pending requests."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Final

@@ -1,7 +1,5 @@
 """`aulario change`: amend the enrollment, meetings, features, name or details of a confirmed request."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import click

@@ -1,7 +1,5 @@
 """Give the numbers behind a denied request, and the command that explains it."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 

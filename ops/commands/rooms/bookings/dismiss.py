@@ -1,7 +1,5 @@
 """`aulario dismiss`: remove a denied request from the list of pending decisions."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import click

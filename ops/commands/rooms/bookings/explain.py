@@ -1,7 +1,5 @@
 """`aulario explain`: show the result of a request and the reason for it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import date
 from itertools import islice

@@ -1,7 +1,5 @@
 """`aulario request --review`: show the proposed rooms and ask whether to accept them."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import click

@@ -1,7 +1,5 @@
 """`aulario release`: release a booking's rooms, end its series, or cancel some of its meetings."""
 
-from __future__ import annotations
-
 import click
 
 from es.errors import LogError
@@ -99,7 +97,7 @@ def release(
     except LogOutdated:
         if room or part.is_cancellation or is_abbreviated:  # otherwise the primary can decide alone
             raise
-    except (OperationError, LogError, PermissionError):
+    except OperationError, LogError, PermissionError:
         if is_abbreviated:  # a client may have chosen a short id
             echo(f"note: cannot read a log on this machine, so {transaction} is taken as the complete id", err=True)
     else:  # without a log, only the primary knows the former faculties

@@ -1,7 +1,5 @@
 """`aulario request`: request rooms from a faculty on behalf of a program."""
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Iterable, Iterator

@@ -1,7 +1,5 @@
 """`aulario request --file` and `--change`, the released spellings of `aulario import` and `aulario change`."""
 
-from __future__ import annotations
-
 from copy import copy
 from typing import Any, Final
 

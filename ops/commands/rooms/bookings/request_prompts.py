@@ -1,7 +1,5 @@
 """Handle suspected typos and duplicate requests: prompt on a terminal, otherwise print a note and continue."""
 
-from __future__ import annotations
-
 import sys
 from uuid import uuid4
 

@@ -1,7 +1,5 @@
 """Check the name of a program as its faculty would, for a request that goes straight to the primary."""
 
-from __future__ import annotations
-
 from es.errors import EsError
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.schema import ProgramRequest, Res
@@ -32,5 +30,5 @@ def _is_known_program(cluster: ClusterOptions, faculty_id: int, name: str) -> bo
     """Return whether a log on this machine shows that the program has asked for rooms before."""
     try:
         return local_log(cluster).stored().find_program_id(faculty_id, name) is not None
-    except (OperationError, EsError, OSError):  # without a readable log, a needless question is harmless
+    except OperationError, EsError, OSError:  # without a readable log, a needless question is harmless
         return False

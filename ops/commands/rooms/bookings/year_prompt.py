@@ -1,7 +1,5 @@
 """Internal: offer to open the year that `aulario request` needs for dates outside every term."""
 
-from __future__ import annotations
-
 import sys
 
 from nodes.rooms.client.sender import Sender

@@ -1,7 +1,5 @@
 """Internal: preview or send the steps of `aulario room close` and `room reopen` across terms."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from typing import Any, NoReturn

@@ -1,7 +1,5 @@
 """Internal: `aulario room close` and `room reopen`."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 

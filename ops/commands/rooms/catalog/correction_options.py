@@ -1,7 +1,5 @@
 """Internal: the options that the commands for room corrections share, and the correction that they describe."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """`aulario room move`, `swap` and `undo`: correct the allocations of an open term."""
 
-from __future__ import annotations
-
 import sys
 
 import click

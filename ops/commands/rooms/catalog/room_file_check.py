@@ -1,7 +1,5 @@
 """`aulario room check`: validate a room file and show how it is interpreted."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 
@@ -77,6 +75,6 @@ def check(
 def _read_name_warnings(cluster: ClusterOptions) -> list[str]:
     try:
         history = local_log(cluster).kept() or local_log(cluster).stored()
-    except (OperationError, ConfigError, LogError, PermissionError):  # this machine may have no cluster, or no log
+    except OperationError, ConfigError, LogError, PermissionError:  # this machine may have no cluster, or no log
         return []
     return room_name_warnings(history, get_translations("en"), for_command=True)

@@ -1,7 +1,5 @@
 """`aulario room list`: list the rooms of a term and the programs that occupy them."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from datetime import date

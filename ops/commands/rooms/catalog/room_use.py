@@ -1,7 +1,5 @@
 """`aulario room use`: report the time and seat utilization of rooms."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 

@@ -1,8 +1,6 @@
 """`aulario room week`: show the weekly timetable of a room, building or program."""
 
-from __future__ import annotations
-
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import date, datetime, timedelta
 from functools import update_wrapper
 from operator import itemgetter
@@ -16,7 +14,7 @@ from ops.commands.log.queries import listed_history
 from ops.commands.rooms.options.default_term import default_term, find_config_for_log, term_option
 from ops.commands.rooms.options.viewed_day import whole_term_option
 from ops.commands.terminal.listing import print_compact_table
-from ops.commands.terminal.options import DATE, NAME, Command
+from ops.commands.terminal.options import DATE, NAME
 from ops.commands.terminal.output import output_option, print_rows
 from ops.commands.terminal.wrapping import echo
 from ops.commands.web.command import warn_if_zone_is_unknown
@@ -59,7 +57,7 @@ from projections.rooms.queries.timetable import program_names, weekly_timetable
 from projections.rooms.queries.upcoming import today_if_running
 
 
-def _add_optional_room_argument(command: Command) -> Command:
+def _add_optional_room_argument[Command: Callable[..., Any]](command: Command) -> Command:
     """Add the optional argument ROOM before DATA_DIR. A lone argument that names a log is taken as DATA_DIR."""
 
     def call_with_room(*, room: str | None, data_dir: Path | None, **options: Any) -> Any:

@@ -1,7 +1,5 @@
 """`aulario import`: request rooms for every row of a file."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Any

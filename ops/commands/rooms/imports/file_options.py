@@ -1,7 +1,5 @@
 """The options of `aulario import`, in a module that loads quickly."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,7 +1,5 @@
 """Internal: the error with which `aulario import` refuses a list after its preview."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final

@@ -1,7 +1,5 @@
 """Print the preview of `aulario import` as a difference, and its progress and results."""
 
-from __future__ import annotations
-
 import sys
 import time
 from collections import Counter

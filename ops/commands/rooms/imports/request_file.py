@@ -1,7 +1,5 @@
 """Preview an import file and submit each row as a separate request."""
 
-from __future__ import annotations
-
 import gc
 import sys
 import time
@@ -342,7 +340,7 @@ class _TerminalImport(ListImport):
         try:
             with self.progress_line.erase_on_exit():
                 preview = super().replan(options, earlier)
-        except (LogOutdated, OperationError):  # the rows that were sent must still be reported
+        except LogOutdated, OperationError:  # the rows that were sent must still be reported
             echo(
                 "could not plan the remaining rows: the log on this machine may be outdated; see aulario status",
                 err=True,

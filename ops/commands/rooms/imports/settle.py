@@ -1,7 +1,5 @@
 """`aulario settle`: answer the question about a row that an import could not apply."""
 
-from __future__ import annotations
-
 import click
 
 from es.name_validation import fold_for_search

@@ -1,7 +1,5 @@
 """`aulario undo-import`: take back what an import changed."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Internal: print the summary of a list's values and problems."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Print allocations, and changes of allocations, as a table, JSON lines, CSV or a spreadsheet."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from datetime import date

@@ -1,7 +1,5 @@
 """`aulario allocations` and `aulario term list`: the allocations and terms in a log."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import click

@@ -1,7 +1,5 @@
 """Explain an empty result that is due to a closed term."""
 
-from __future__ import annotations
-
 from ops.commands.terminal.wrapping import echo
 from ops.text.formatting import format_timestamp, printable_text
 from projections.rooms.history.store import RequestHistory

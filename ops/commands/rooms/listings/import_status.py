@@ -1,7 +1,5 @@
 """Internal: print the lines of `aulario today` about unattended imports."""
 
-from __future__ import annotations
-
 import click
 
 from ops.commands.rooms.options.default_term import find_config_for_log

@@ -1,7 +1,5 @@
 """Internal: the note in which `replay` says what its listing leaves out, and how to see it."""
 
-from __future__ import annotations
-
 from typing import Final
 
 import click

@@ -1,7 +1,5 @@
 """`aulario program list`: summarize each program's requests and rooms in a term."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 from datetime import date

@@ -1,7 +1,5 @@
 """Internal: the rows of `aulario today` for the rows that imports could not apply."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, Final
 

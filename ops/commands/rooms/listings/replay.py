@@ -1,7 +1,5 @@
 """`aulario replay`: rebuild the state from the first event, and show it or the difference between two points."""
 
-from __future__ import annotations
-
 import gc
 import sys
 import time

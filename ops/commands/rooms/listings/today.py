@@ -1,7 +1,5 @@
 """`aulario today`: show what needs a decision, and the free rooms by building and hour."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import date, datetime

@@ -1,14 +1,13 @@
 """The options that select allocations in `aulario allocations` and `aulario replay`."""
 
-from __future__ import annotations
-
+from collections.abc import Callable
 from functools import update_wrapper
 from typing import Any
 
 import click
 
 from ops.commands.rooms.options.viewed_day import whole_term_option
-from ops.commands.terminal.options import NAME, Command
+from ops.commands.terminal.options import NAME
 from ops.services.listings import AllocationFilter
 from projections.rooms.domain.limits import ID_MAX
 
@@ -24,7 +23,7 @@ _OPTIONS = (
 )
 
 
-def add_filter_options(command: Command) -> Command:
+def add_filter_options[Command: Callable[..., Any]](command: Command) -> Command:
     """Add the filter options to a command, passed together as the parameter `selected`."""
 
     def call_with_filter(*arguments: Any, **options: Any) -> Any:

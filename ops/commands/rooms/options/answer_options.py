@@ -1,16 +1,12 @@
 """`--column` and `--value`, which say what a file's columns and values mean."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 
 import click
 
-from ops.commands.terminal.options import Command
 
-
-def answer_options(*, for_rooms: bool) -> Callable[[Command], Command]:
+def answer_options[Command: Callable[..., Any]](*, for_rooms: bool) -> Callable[[Command], Command]:
     """Add the options to a command that reads a list of rooms or of requests, as `roles` and `meanings`."""
 
     def parse(_context: click.Context, option: click.Parameter, texts: tuple[str, ...]) -> tuple[Any, ...]:

@@ -1,14 +1,12 @@
 """The options that state a booking's values in `aulario request` and `aulario change`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from datetime import datetime
 from typing import Any
 
 import click
 
-from ops.commands.terminal.options import NAME, Command
+from ops.commands.terminal.options import NAME
 from ops.config.command_lines import pasteable_option
 from ops.services.bookings.fields import BookingFields
 from ops.services.bookings.times import parse_weeks
@@ -20,7 +18,7 @@ from projections.rooms.domain.meeting_times import week_texts
 _SEATS = click.IntRange(1, SEATS_MAX)
 
 
-def _options(*options: Callable[[Any], Any]) -> Callable[[Command], Command]:
+def _options[Command: Callable[..., Any]](*options: Callable[[Any], Any]) -> Callable[[Command], Command]:
     def add_options(command: Command) -> Command:
         for option in reversed(options):
             command = option(command)

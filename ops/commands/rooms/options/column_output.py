@@ -1,7 +1,5 @@
 """Print the table of a file's columns, and how to change what they mean."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Sequence
 from typing import Final

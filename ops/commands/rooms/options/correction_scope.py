@@ -1,11 +1,9 @@
 """The options that limit a change to dates and hours."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from datetime import date
 from functools import update_wrapper
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 import click
 
@@ -14,8 +12,6 @@ from ops.commands.terminal.options import DATE
 from ops.config.command_lines import pasteable_option
 from ops.services.days import DayRange
 from projections.rooms.domain.meeting_times import Hours
-
-F = TypeVar("F", bound=Callable[..., None])
 
 
 class ScopeOptions(NamedTuple):
@@ -39,7 +35,7 @@ class ScopeOptions(NamedTuple):
         yield "" if self.during is None else pasteable_option("--during", self.during)
 
 
-def option_group(name: str, group: Any, *options: Callable[[Any], Any]) -> Callable[[F], F]:
+def option_group[F: Callable[..., None]](name: str, group: Any, *options: Callable[[Any], Any]) -> Callable[[F], F]:
     """Return a decorator that adds options to a command, which receives them as one tuple of the class `group`."""
 
     def add_options(command: F) -> F:

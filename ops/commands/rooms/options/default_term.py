@@ -1,7 +1,5 @@
 """Choose the academic term to show when a command that reads a log is not given `--term`."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import click

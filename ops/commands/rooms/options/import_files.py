@@ -1,13 +1,11 @@
 """Command-line options for import files, and the output that shows how a file was interpreted."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import redirect_stdout, suppress
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, NoReturn, TypeVar
+from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 import click
 
@@ -43,8 +41,6 @@ from projections.rooms.domain.catalog import CLASSROOM, KINDS, LAB, Room
 if TYPE_CHECKING:
     from ops.lists.requests import RequestImport  # loads the planner, which a room list does not need
 
-Command = TypeVar("Command", bound=Callable[..., Any])
-_Read = TypeVar("_Read", RoomImport, "RequestImport")
 
 _REMEDIES: Final = {
     "hidden": "unhide the rows to include them",
@@ -65,7 +61,7 @@ def _parse_kind_option(value: str) -> tuple[str, str]:
     return type_name, kind
 
 
-def room_list_options(command: Command) -> Command:
+def room_list_options[Command: Callable[..., Any]](command: Command) -> Command:
     """Add the options of `read_room_file` to a command."""
     kind_option = click.option(
         "--kind",
@@ -129,7 +125,9 @@ def load_faculty_names(
     return config.faculty_names()
 
 
-def read_import_file(path: Path, read: Callable[..., _Read], roles: Sequence[str], *, ask: bool = False) -> _Read:
+def read_import_file[Read: (RoomImport, "RequestImport")](
+    path: Path, read: Callable[..., Read], roles: Sequence[str], *, ask: bool = False
+) -> Read:
     """Parse a file's content with `read`. Raise as `refuse_file` does.
 
     With `ask`, offer a user at a terminal to read the other sheets that have the same columns.

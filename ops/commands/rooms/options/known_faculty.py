@@ -1,7 +1,5 @@
 """Internal: refuse a `--faculty` that the cluster does not have, because it is probably mistyped."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from nodes.config.cluster import ClusterConfig, ConfigError
@@ -28,6 +26,6 @@ def require_known_faculty(
 
     try:
         config = current_configuration(cluster)
-    except (ConfigError, OperationError, PermissionError):
+    except ConfigError, OperationError, PermissionError:
         return  # a copy of a log does not list the faculties that have made no request
     require_current_faculty(faculty_id, config, kind)

@@ -1,7 +1,5 @@
 """Parse the options that take meeting times, and print their interpretation to stderr."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import cache
 

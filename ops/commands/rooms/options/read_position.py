@@ -1,7 +1,5 @@
 """Internal: the option with which a retry keeps the position at which its first attempt was planned."""
 
-from __future__ import annotations
-
 import click
 
 read_position_option = click.option(

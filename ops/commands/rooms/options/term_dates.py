@@ -1,7 +1,5 @@
 """Parse dates and breaks on the command line, and look up the term dates that a command needs."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import click

@@ -1,7 +1,5 @@
 """`--add-faculties` and `--add-faculty`: decide in the terminal what to do about the unknown faculties of an import."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace

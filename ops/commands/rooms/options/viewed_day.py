@@ -1,7 +1,5 @@
 """The option that makes a listing describe a running term from its first day."""
 
-from __future__ import annotations
-
 import click
 
 whole_term_option = click.option(

@@ -1,9 +1,7 @@
 """`aulario allocations --into`: print a copy of an import file with each row's room."""
 
-from __future__ import annotations
-
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from datetime import date
 from functools import update_wrapper
 from pathlib import Path
@@ -12,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 import click
 
 from ops.commands.rooms.options.default_term import default_term, find_config_for_log
-from ops.commands.terminal.options import Command, columns_option, duration_option, sheet_option, week_numbers_option
+from ops.commands.terminal.options import columns_option, duration_option, sheet_option, week_numbers_option
 from ops.config.cluster_options import ClusterOptions
 from ops.log.log_point import LogPoint
 from ops.services.listings import AllocationFilter, require_term, viewed_day
@@ -58,7 +56,7 @@ class WriteBackOptions(NamedTuple):
             raise click.UsageError("--into cannot be combined with --program, --room, --search, --all or -o")
 
 
-def add_write_back_options(command: Command) -> Command:
+def add_write_back_options[Command: Callable[..., Any]](command: Command) -> Command:
     """Add `--into` and the options for reading its file, passed together as the parameter `into`."""
 
     def call_with_write_back_options(*arguments: Any, **options: Any) -> Any:

@@ -1,7 +1,5 @@
 """`aulario up --rooms`: import the initial rooms of a new cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Internal: keep the rooms of overlapping terms alike, for the `term` commands."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 
@@ -35,7 +33,7 @@ def read_current_history(cluster: ClusterOptions) -> RequestHistory | None:
     """Return None unless this machine has a readable log that is up to date."""
     try:
         return local_log(cluster).current()
-    except (OperationError, LogError, PermissionError):
+    except OperationError, LogError, PermissionError:
         return None
 
 

@@ -1,7 +1,5 @@
 """Internal: print what `term open` does, or leaves undone, in other terms."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 

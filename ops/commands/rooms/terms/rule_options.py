@@ -1,7 +1,5 @@
 """Internal: the options that set rules, and the lines that show them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import Any
 

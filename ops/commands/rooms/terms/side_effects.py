@@ -1,7 +1,5 @@
 """Internal: name what a `term` command did besides what it was asked to do."""
 
-from __future__ import annotations
-
 from nodes.rooms.wire.messages import Receipt
 from ops.commands.rooms.operator_requests import ReplyDetails
 from ops.config.time_zone import today

@@ -1,7 +1,5 @@
 """`aulario term between`: show or set who may book between terms, and under which rules."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import click

@@ -1,7 +1,5 @@
 """`aulario term close`: close a term permanently."""
 
-from __future__ import annotations
-
 import sys
 
 import click
@@ -94,7 +92,7 @@ def _describe_closing_effect(name: str, cluster: ClusterOptions) -> str | None:
     """Describe what closing a term would end, according to the log on this machine. Return None if it is closed."""
     try:
         history = local_log(cluster).current()
-    except (OperationError, LogError, PermissionError):
+    except OperationError, LogError, PermissionError:
         return (
             f"Closing term {printable_text(name)} ends all of its allocations; this machine has no log to count them."
         )

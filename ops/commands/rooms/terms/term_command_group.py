@@ -1,7 +1,5 @@
 """The `aulario term` command group."""
 
-from __future__ import annotations
-
 import click
 
 from ops.commands.terminal.lazy_group import LazyGroup

@@ -1,7 +1,5 @@
 """`aulario term dates`: show or set the first day, last day and breaks of a term."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import date
 from typing import Final, NoReturn

@@ -1,7 +1,5 @@
 """`aulario term open`: open a term with the rooms in a file, or replace the rooms of an open term."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """`aulario term rules`: show or set the rules of a term."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

@@ -1,7 +1,5 @@
 """`aulario term use`: choose the current term."""
 
-from __future__ import annotations
-
 import click
 
 from nodes.rooms.principals import Principal

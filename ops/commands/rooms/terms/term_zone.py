@@ -1,7 +1,5 @@
 """`aulario term zone`: show or choose the time zone."""
 
-from __future__ import annotations
-
 import click
 
 from nodes.rooms.principals import Principal

@@ -1,7 +1,5 @@
 """Internal: send the commands that open years or save their rules, for the `term` commands."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from nodes.config.cluster import ClusterConfig

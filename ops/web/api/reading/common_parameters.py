@@ -1,7 +1,5 @@
 """Parameters that several routes share: the term, the event as of which to read, and paging."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """GET /day: what a door sign shows."""
 
-from __future__ import annotations
-
 import datetime as dt
 from collections.abc import Mapping, Sequence
 from itertools import chain

@@ -5,8 +5,6 @@ windows of exported events, each with the exporter's state at its end. A window 
 batches if possible, and otherwise by a child process that reads a log.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import OrderedDict
 from collections.abc import Iterable, Iterator, Sequence

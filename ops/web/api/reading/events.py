@@ -1,7 +1,5 @@
 """GET /events: the log as pages, by long polling, or as server-sent events."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import time

@@ -1,7 +1,5 @@
 """GET /meetings and /calendar.ics: the timetable of a term, room, building or program."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import date
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Internal: GET /questions, the rows that imports could not apply."""
 
-from __future__ import annotations
-
 from typing import Annotated, Final
 
 from msgspec import Meta, Struct

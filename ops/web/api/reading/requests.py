@@ -1,7 +1,5 @@
 """GET /requests: search requests and their results."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime
 from functools import partial

@@ -1,7 +1,5 @@
 """GET /rooms: list rooms, or search for free ones."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from datetime import date, timedelta
 from functools import lru_cache

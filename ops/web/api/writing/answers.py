@@ -1,7 +1,5 @@
 """Answer a hold or a pending request, or several pending requests at once."""
 
-from __future__ import annotations
-
 from functools import partial
 from itertools import chain
 from typing import Annotated, Literal, cast

@@ -4,8 +4,6 @@ The servers return the first reply to both, because commands compute their chang
 chooses its own ids would then take a correction that was never applied for a success.
 """
 
-from __future__ import annotations
-
 import asyncio
 from hashlib import sha256
 from typing import Final

@@ -1,7 +1,5 @@
 """Move sections, close and reopen rooms, and amend requests."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from datetime import date
 from functools import partial

@@ -1,7 +1,5 @@
 """Input types and checks that several writing routes share."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Annotated, Any, Final
 

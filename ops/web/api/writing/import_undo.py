@@ -1,7 +1,5 @@
 """Undo an import."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 import msgspec

@@ -1,7 +1,5 @@
 """Dry-run a change for the routes that take `dry_run`."""
 
-from __future__ import annotations
-
 from starlette.concurrency import run_in_threadpool
 
 from nodes.rooms.wire.schema import Res

@@ -1,7 +1,5 @@
 """Internal: answer the question about a row that an import could not apply."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Annotated, Literal
 

@@ -1,7 +1,5 @@
 """Release a request's rooms, end its series, or cancel some of its meetings."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Annotated
 

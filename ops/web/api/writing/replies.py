@@ -1,8 +1,6 @@
 """Turn the cluster's replies into results or problem documents."""
 
-from __future__ import annotations
-
-from typing import Final, TypeVar
+from typing import Final
 
 from nodes.rooms.wire.messages import FAILED, NOT_RETRIED, UNKNOWN, Res
 from ops.web.api.handler_context import ApiContext
@@ -19,8 +17,6 @@ _STATUSES: Final[dict[str | None, int]] = {
 }
 """The HTTP status of each final refusal, if it is not 409."""
 
-Reply = TypeVar("Reply")
-
 
 def plain_reason(response: Res) -> str | None:
     """Return a reply's reason as a plain string. A `DetailedReason` cannot be encoded as JSON."""
@@ -36,7 +32,7 @@ def refusal_error(response: Res) -> ApiError:
     return ApiError(_STATUSES.get(response.code, 409), plain_reason(response) or response.status, code=response.code)
 
 
-def require_result(reply: Reply | None) -> Reply:
+def require_result[Reply](reply: Reply | None) -> Reply:
     """Return a reply of `CommandSender`. Raises ApiError if there is none yet, or if it is a refusal."""
     if reply is None:
         raise unavailable_error("the outcome is not known yet")

@@ -1,7 +1,5 @@
 """Request rooms."""
 
-from __future__ import annotations
-
 from datetime import date, datetime
 from functools import partial
 from typing import Annotated, Literal, cast

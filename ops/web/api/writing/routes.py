@@ -1,7 +1,5 @@
 """The writing part of the route table."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from ops.web.api.endpoints import Endpoint

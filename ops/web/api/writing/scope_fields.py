@@ -1,7 +1,5 @@
 """The fields that limit a correction or a release to dates."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import Annotated
 

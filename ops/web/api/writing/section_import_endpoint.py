@@ -1,7 +1,5 @@
 """Import a section list. An import outlives a call that times out, and an identical call attaches to it."""
 
-from __future__ import annotations
-
 import asyncio
 import weakref
 from collections import defaultdict

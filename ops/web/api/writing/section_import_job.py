@@ -1,7 +1,5 @@
 """Run the import of one section list for a call, and turn its errors into problems."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Collection
 from dataclasses import dataclass

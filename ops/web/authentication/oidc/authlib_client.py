@@ -1,7 +1,5 @@
 """Internal: Authlib's client, adapted to the differences between providers."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any, Final
@@ -75,7 +73,7 @@ def is_client_rejected(error: Exception) -> bool:
 def _is_public_signing_key(data: Any) -> bool:
     try:
         key = jwk.import_key(data)
-    except (JoseError, ValueError, TypeError, LookupError):
+    except JoseError, ValueError, TypeError, LookupError:
         return False
     # Anyone could sign with a symmetric key that is published.
     return key.key_type != "oct" and key.get("use", "sig") == "sig"

@@ -1,7 +1,5 @@
 """Internal: decide from a provider's verified claims who a person is, and whether they may sign in."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Final

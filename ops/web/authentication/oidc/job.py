@@ -1,7 +1,5 @@
 """Internal: the status of the job `oidc`, which reports a failed sign-in until its cause is fixed."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable

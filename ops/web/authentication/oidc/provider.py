@@ -1,7 +1,5 @@
 """Internal: the authorization code flow, which Authlib implements, with errors that name their cause."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import secrets
@@ -149,7 +147,7 @@ class ProviderClient:
             if is_client_rejected(error):
                 raise self._rejected_client_error(reason) from None
             raise SignInRefused("invalid_response", error=reason) from None
-        except (ValueError, RuntimeError):  # the response is not JSON, or lacks an endpoint
+        except ValueError, RuntimeError:  # the response is not JSON, or lacks an endpoint
             raise SignInUnavailable(f"{url} did not respond like an OpenID Connect provider; {remedy}") from None
 
     def _rejected_client_error(self, reason: str) -> SignInUnavailable:

@@ -4,8 +4,6 @@ An attempt is kept in a signed cookie, so another machine can finish it. Each ha
 sign in from several tabs.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial

@@ -4,8 +4,6 @@ A session is a cookie that every machine can verify with the shared session key,
 neither a role nor a token of the provider.
 """
 
-from __future__ import annotations
-
 import json
 import logging
 import secrets
@@ -106,7 +104,7 @@ class OidcSessions:
         """Return the session in a cookie, or None if it is invalid or has ended."""
         try:
             session = OidcSession(*self.signer("session").loads(cookie.removeprefix(COOKIE_PREFIX)))
-        except (BadData, SignInUnavailable):
+        except BadData, SignInUnavailable:
             return None
         if session.expires_s <= time.time() or session.id in self._signed_out:
             return None

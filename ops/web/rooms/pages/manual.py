@@ -1,7 +1,5 @@
 """Internal: /ayuda, the guide for the reader's role and language, and the rest of the manual."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cache
 from pathlib import Path

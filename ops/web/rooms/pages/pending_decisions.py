@@ -1,7 +1,5 @@
 """The start page's list *To decide*: one group for each kind of decision, with the actions open to the user."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 from urllib.parse import urlencode

@@ -1,7 +1,5 @@
 """/hoy: the start page, with today's events, what needs a decision, and the free rooms by building and hour."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import date, datetime, timedelta
 from functools import lru_cache, partial

@@ -1,7 +1,5 @@
 """The suggestions on the start page while `aulario tour` runs."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Final

@@ -3,8 +3,6 @@
 An answer holds only for the values that its question showed. A row whose digest differs is a new question.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 

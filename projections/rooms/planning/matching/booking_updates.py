@@ -1,7 +1,5 @@
 """Internal: choose how a booking gets the fields of its row: by an amendment, a move or a new request."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from projections.rooms.commands import Amendment

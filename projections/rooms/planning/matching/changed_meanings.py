@@ -4,12 +4,9 @@ A meaning can change everything by which a row is otherwise recognized: its name
 also split a section's rows into several requests, or join them.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from hashlib import blake2b
-from typing import TypeVar
 
 from projections.rooms.domain.meeting_times import hours_overlap
 from projections.rooms.domain.name_matching import name_key
@@ -17,8 +14,6 @@ from projections.rooms.domain.origin import MEANS_LAB, MEANS_TEXT
 from projections.rooms.planning.matching.row_identity import Listed
 from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.term_bookings import TermBooking
-
-_Row = TypeVar("_Row", bound=Listed)
 
 
 def source_key(faculty_id: int | None, name: str, *, is_short: bool) -> str:
@@ -44,9 +39,9 @@ def may_share_meetings(row: Listed, booking: Listed) -> bool:
     return MEANS_TEXT in meanings and (MEANS_LAB in meanings or row.request.room_counts == booking.request.room_counts)
 
 
-def find_reinterpreted_groups(
-    rows: Sequence[_Row], bookings: Sequence[TermBooking], are_related: Callable[[Listed, Listed], bool]
-) -> Iterator[tuple[list[_Row], list[TermBooking]]]:
+def find_reinterpreted_groups[Row: Listed](
+    rows: Sequence[Row], bookings: Sequence[TermBooking], are_related: Callable[[Listed, Listed], bool]
+) -> Iterator[tuple[list[Row], list[TermBooking]]]:
     """Yield each group of related rows and bookings from the same source, if their meanings differ."""
     if not any(row.origin.meanings for row in rows) and not any(booking.origin.meanings for booking in bookings):
         return
@@ -55,18 +50,18 @@ def find_reinterpreted_groups(
             yield group_rows, group_bookings
 
 
-def find_groups(
-    rows: Sequence[_Row],
+def find_groups[Row: Listed](
+    rows: Sequence[Row],
     bookings: Sequence[TermBooking],
     keys_of: Callable[[Listed], Sequence[str]],
     are_related: Callable[[Listed, Listed], bool],
-) -> Iterator[tuple[list[_Row], list[TermBooking]]]:
+) -> Iterator[tuple[list[Row], list[TermBooking]]]:
     """Yield each group of related rows and bookings that common keys connect."""
     bookings_by_source = defaultdict[str, list[TermBooking]](list)
     for booking in bookings:
         for key in keys_of(booking):
             bookings_by_source[key].append(booking)
-    group_of: dict[TermBooking, tuple[list[_Row], list[TermBooking]]] = {}
+    group_of: dict[TermBooking, tuple[list[Row], list[TermBooking]]] = {}
     for row in rows:
         group_rows = [row]
         group_bookings: list[TermBooking] = []

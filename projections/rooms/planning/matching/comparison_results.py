@@ -1,7 +1,5 @@
 """Internal: the result of comparing one row with its bookings. `list_comparison` exports these names."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import date
 from enum import StrEnum

@@ -3,8 +3,6 @@
 A row's length does not show its kind, because tests gain dates and classes run out of them. Its meetings do.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterable, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Internal: build the row of a cross-listed class of which a list has only some sections."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 
 from projections.rooms.domain.catalog import SEATS_MAX

@@ -3,8 +3,6 @@
 Such meetings were moved by hand, or took place before the row got new hours. A row must not book them a second time.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 

@@ -3,8 +3,6 @@
 If `Mo We 8-10` becomes a row for each day, both rows replace one booking. Applying only one would lose meetings.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 
 from projections.rooms.domain.date_scope import date_scope

@@ -5,8 +5,6 @@ The request gets the substitutes and the enrollment, and `planning.trial` then c
 and the chosen rooms. For an edited field, the origin keeps the old base, so that a change in the list is a conflict.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from itertools import chain

@@ -1,7 +1,5 @@
 """Internal: give a row's new request the values of the bookings that it replaces."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

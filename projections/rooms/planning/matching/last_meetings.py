@@ -3,8 +3,6 @@
 The reader keeps rows with different weeks apart, so each weekday of such a class can become a row of its own.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from projections.rooms.domain.origin import stated_times

@@ -1,7 +1,5 @@
 """Compare a list with a term's bookings: what to do for each row, and which bookings have no row any more."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property

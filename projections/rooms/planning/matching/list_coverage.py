@@ -1,7 +1,5 @@
 """Internal: decide which bookings a list covers, so that they are missing if it has no row for them."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from functools import cached_property

@@ -33,8 +33,6 @@ If a list has two readings, this module and `row_kinds` keep the bookings of bot
   Both are booked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from enum import Enum, auto
 from functools import cached_property

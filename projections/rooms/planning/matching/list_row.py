@@ -1,7 +1,5 @@
 """Internal: a row of a list while it is being matched with bookings."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Sequence
 from dataclasses import dataclass
 

@@ -6,8 +6,6 @@ rules: a cancellation follows its meeting to new hours, and a moved meeting stay
 another meeting at that time.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable
 from contextlib import suppress

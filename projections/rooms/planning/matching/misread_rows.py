@@ -1,7 +1,5 @@
 """Internal: pair rows with the bookings that an earlier release made of them, when it read them differently."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable, Mapping, Sequence
 

@@ -3,8 +3,6 @@
 The meeting stays in its class's booking. Only if the import takes it out of that booking does the row book it.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
 

@@ -3,8 +3,6 @@
 `RowPairing` decides which rules apply, and in which order.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from itertools import chain, product

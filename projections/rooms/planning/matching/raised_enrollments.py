@@ -1,7 +1,5 @@
 """Internal: merge a list's new enrollment with those that were raised above it by hand."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from datetime import date, timedelta
 from enum import Enum, auto

@@ -13,8 +13,6 @@ A section can have several bookings, and a booking several sections. These rules
 This module decides what replaces what. `planning.trial.replacements` finds the rooms (rules 4 and 5).
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import product

@@ -4,8 +4,6 @@ With `--value Type:LAB=lab`, a row that asked for a classroom asks for a lab. Wi
 as `Biology` may now be named `BIOL 1400`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import chain
 from operator import attrgetter

@@ -1,7 +1,5 @@
 """Find the released bookings of a row's section, so that a row that returns does not book its past again. Internal."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from datetime import date, timedelta

@@ -4,8 +4,6 @@ The last import is the booking's `Origin`. The row differs from it in `changed_f
 `corrected_fields`. A field that is in both is a conflict, unless the two agree: see `pending_fields`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, Final, NamedTuple
 

@@ -1,7 +1,5 @@
 """Internal: decide what to do for one row, given the bookings that it stands for."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Hashable, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Decide whether a row with another name, or with much fewer or more weeks, is still the same section. Internal."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Hashable, Sequence

@@ -1,7 +1,5 @@
 """Internal: transfer instructors between a list's rows and bookings, whose meetings may be at other times."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 

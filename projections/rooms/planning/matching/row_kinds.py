@@ -4,8 +4,6 @@ A row *follows* a booking that it continues if that is safe for a list of its ki
 like that booking, so that `RowPairing` finds the booking whatever the row's length.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable, Sequence
 from functools import cached_property

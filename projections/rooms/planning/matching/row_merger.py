@@ -1,7 +1,5 @@
 """Internal: give a booking the chosen fields of its row, by an amendment or a new request."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Find the booking that each row of a list stands for. What cannot be paired with certainty is left alone."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import replace

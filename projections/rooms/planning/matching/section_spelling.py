@@ -4,8 +4,6 @@ A spreadsheet turns section `01` into `1`, and people retype `A` as `a`. Transac
 of a row, so such a file would otherwise request every room a second time.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from typing import TypeAlias

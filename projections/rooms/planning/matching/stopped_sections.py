@@ -1,7 +1,5 @@
 """Internal: connect a list's comparison with `import_check`, and turn the sections that it stops into conflicts."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Mapping, Sequence
 
 from projections.rooms.planning.connected_groups import connected_groups

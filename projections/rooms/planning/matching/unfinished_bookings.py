@@ -4,8 +4,6 @@ Until an old booking is released, it alone has the class's edits. The booking of
 because its predecessor was released earlier.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from projections.rooms.planning.term_bookings import Outcomes, TermBooking

@@ -1,7 +1,5 @@
 """Internal: find the values that a booking keeps because its list has no column for them."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from projections.rooms.domain.origin import FIELD_BY_MEANING, MEANS_WEEKS, Origin

@@ -1,7 +1,5 @@
 """Internal: the rows of a list that have no meeting times. Only their ids identify them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from projections.rooms.domain.origin import Origin

@@ -1,7 +1,5 @@
 """Move classes that have outgrown their rooms, and return others to the rooms that their rows name. Internal."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from projections.rooms.domain.limits import CHANGES_MAX

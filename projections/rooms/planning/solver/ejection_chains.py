@@ -4,8 +4,6 @@ A section may displace others, which may displace others in turn. The search is 
 so that the chain that moves the fewest existing allocations is found first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Sequence
 from itertools import islice
 from typing import Final

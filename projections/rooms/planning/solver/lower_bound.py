@@ -4,8 +4,6 @@ Within one slot, assigning rooms is bipartite matching. By Hall's theorem, a slo
 use only m < n rooms between them, and every plan then leaves at least n - m of those sections unassigned.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 

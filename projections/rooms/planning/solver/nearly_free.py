@@ -4,8 +4,6 @@ A section that has a room keeps one, but may lose a date. Planning only the rema
 as many out, because the nearly free rooms are often too small for them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 from projections.rooms.planning.solver.lower_bound import unassignable_sections, unassigned_lower_bound

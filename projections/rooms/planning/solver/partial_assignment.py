@@ -1,7 +1,5 @@
 """A conflict-free assignment of rooms to some of a problem's sections, with undo."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The input and the result of the room planner. Import them from `planner`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from enum import StrEnum
 from typing import NamedTuple, TypeAlias

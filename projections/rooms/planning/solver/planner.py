@@ -1,7 +1,5 @@
 """Plan the rooms of a whole list of sections. The planner changes no state and reads no clock."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import cache, cached_property, partial
 

@@ -4,8 +4,6 @@ Sections are numbered in list order, followed by the existing allocations that m
 capacity, so that the lowest bit of any set of rooms is its smallest room.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cache, reduce
 from operator import or_

@@ -4,8 +4,6 @@ In order of importance, an assignment is better if it moves fewer existing alloc
 rooms of a higher rank (labs, preferences), spreads courses less over buildings, and leaves fewer seats empty.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import islice

@@ -6,8 +6,6 @@ only exchange one unassigned section for another; they are repeated until an evi
 A term of 1,400 sections takes tens of thousands of steps, so their code avoids repeated work and attribute lookups.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import cache
 from math import floor

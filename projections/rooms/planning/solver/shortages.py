@@ -1,7 +1,5 @@
 """Find the full time slots that explain a plan's unassigned sections."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cache, reduce
 from operator import and_

@@ -3,8 +3,6 @@
 Rooms are catalog positions, and sets of rooms are bitmasks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from itertools import chain
 from typing import NamedTuple

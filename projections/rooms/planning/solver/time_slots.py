@@ -1,7 +1,5 @@
 """Divide the term into slots, such that two sections conflict exactly when they share a slot."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Apply as many of an import's amendments as possible, in as few corrections as possible."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple, TypeAlias
 

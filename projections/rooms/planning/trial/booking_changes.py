@@ -1,7 +1,5 @@
 """Dry-run the changed rows of an import: amend, move or replace their bookings. Internal."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple

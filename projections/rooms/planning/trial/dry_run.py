@@ -1,7 +1,5 @@
 """Run the commands of an import on a copy of the servers' state."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Mapping
 from typing import Any, Final

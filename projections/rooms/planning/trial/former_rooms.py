@@ -1,7 +1,5 @@
 """Internal: give a new booking the rooms of the bookings that it replaces."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Give sections the rooms that their rows name. Internal."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 

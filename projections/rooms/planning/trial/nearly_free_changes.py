@@ -1,7 +1,5 @@
 """Internal: apply the changes of rows that find a room for all but a few of their meetings."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import chain
 

@@ -1,7 +1,5 @@
 """Internal: describe the rows whose rooms do not serve all their meetings, once the import has been tried."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from itertools import chain
 

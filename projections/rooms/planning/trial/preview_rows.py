@@ -1,7 +1,5 @@
 """Turn the comparison of each row into the request that a preview decides."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from datetime import date

@@ -1,7 +1,5 @@
 """Internal: record a question for each row that the dry run could not apply, and remove those that no longer apply."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Final, TypeAlias

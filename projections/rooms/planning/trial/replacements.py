@@ -3,8 +3,6 @@
 A new booking gets the cancelled and moved meetings of its predecessors.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace

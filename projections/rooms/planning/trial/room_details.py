@@ -1,7 +1,5 @@
 """Internal: find the rooms that a row's program already has, and the rooms that are too small for their classes."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Internal: find what an import's rows clash with: their instructors' other classes, and pending requests."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 

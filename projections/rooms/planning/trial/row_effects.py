@@ -1,7 +1,5 @@
 """Internal: find out what the changes of an import do to the meetings of each changed row."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping
 from datetime import date

@@ -1,7 +1,5 @@
 """Internal: dry-run the requests of an import, and choose their rooms and the order in which they are sent."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Sequence, Set
 from functools import partial
 from typing import TypeAlias

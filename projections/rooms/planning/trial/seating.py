@@ -4,8 +4,6 @@ Meetings without a room are seated date by date. A class leaves a small room onl
 have the same enrollment, so that a room which happens to be free once does not scatter its meetings.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Internal: find the nearly free rooms of a row, and substitutes for the dates on which its room is taken."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from functools import partial
 from typing import Final

@@ -1,7 +1,5 @@
 """Another process that holds a data directory's lock."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """A canonical batch holds only plain data. `decode_batch` skips this check for speed; verification applies it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgpack

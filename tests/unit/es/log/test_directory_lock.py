@@ -1,7 +1,5 @@
 """Finding the process that holds a data directory's lock."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

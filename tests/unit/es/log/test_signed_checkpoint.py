@@ -1,7 +1,5 @@
 """Signed checkpoints: their encoding, their signatures, and conflicts with a log."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import msgpack

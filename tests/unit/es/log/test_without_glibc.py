@@ -1,7 +1,5 @@
 """The log works where calls that glibc provides are missing, as with musl on Alpine Linux."""
 
-from __future__ import annotations
-
 import errno
 import os
 from contextlib import closing

@@ -1,7 +1,5 @@
 """Build chains of batches."""
 
-from __future__ import annotations
-
 from es.codec import GENESIS_HASH, Batch, BatchBuilder
 
 

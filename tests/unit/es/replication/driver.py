@@ -1,10 +1,8 @@
 """Drive one replica manually. The test completes its disk writes and acts as its peer and the witness."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from es.codec import Batch, decode_batch
 from es.log.base import NodeIdentity
@@ -44,8 +42,6 @@ A, B = Member("a", "a1"), Member("b", "b1")
 TIMING = Timing()
 BOOT_US = 5_000_000
 WALL_US = 1_700_000_000_000_000
-
-Kind = TypeVar("Kind")
 
 
 def register(epoch: int, primary: Member, *in_sync: Member, author: str = "") -> Register:
@@ -123,7 +119,7 @@ class Driver:
     def clear(self) -> None:
         self.effects = []
 
-    def sent(self, kind: type[Kind], node: str | None = None) -> list[Kind]:
+    def sent[Kind](self, kind: type[Kind], node: str | None = None) -> list[Kind]:
         """Return the sent messages of one type, optionally only those to `node`."""
         sends = [effect for effect in self.effects if isinstance(effect, SendMessage)]
         return [send.message for send in sends if isinstance(send.message, kind) and node in (None, send.node)]

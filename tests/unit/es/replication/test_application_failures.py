@@ -1,7 +1,5 @@
 """A bug in an application fails one request and leaves the log, the state and the other requests intact."""
 
-from __future__ import annotations
-
 import json
 import math
 from enum import IntEnum, StrEnum

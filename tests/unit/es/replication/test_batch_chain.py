@@ -1,7 +1,5 @@
 """A node's chain of batches: on disk, in memory and truncated."""
 
-from __future__ import annotations
-
 import pytest
 
 from es.codec import GENESIS_HASH, Batch, BatchBuilder

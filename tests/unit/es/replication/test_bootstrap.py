@@ -1,7 +1,5 @@
 """When a witness without a register creates the first one, and when a server answers its challenge."""
 
-from __future__ import annotations
-
 import pytest
 
 from es.log.base import LogWrite, NodeIdentity

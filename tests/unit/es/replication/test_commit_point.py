@@ -1,7 +1,5 @@
 """How acknowledgements determine the commit point and the number of copies (rule R1)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import pytest

@@ -1,7 +1,5 @@
 """At which log positions a replica hashes its state, and how these digests are compared."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Timer events are logged in limited batches (R13), so that requests do not wait for a whole backlog."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from es.limits import DUE_EVENTS_PER_BATCH

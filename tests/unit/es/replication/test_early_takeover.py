@@ -1,7 +1,5 @@
 """A backup takes over without waiting for `grace` when the primary's process is gone (R5)."""
 
-from __future__ import annotations
-
 import pytest
 
 from es.codec import GENESIS_HASH

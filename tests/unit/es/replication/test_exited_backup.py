@@ -1,7 +1,5 @@
 """A primary removes a backup without waiting for `shrink` when its process is gone (R12)."""
 
-from __future__ import annotations
-
 import pytest
 
 from es.replication.messages import Member

@@ -1,7 +1,5 @@
 """Read models receive each newly committed batch exactly once, and no batch from before the node started."""
 
-from __future__ import annotations
-
 from es.replication.effects import Committed
 from es.replication.messages import Batches
 from es.testing.example_ledger import Credit

@@ -1,7 +1,5 @@
 """Which in-sync set a primary requests, and when, without a replica."""
 
-from __future__ import annotations
-
 import pytest
 
 from es.replication.in_sync_set import InSyncChanges

@@ -1,7 +1,5 @@
 """Switchover and clean shutdown hand over without waiting for a timeout (rules R11 and R12)."""
 
-from __future__ import annotations
-
 import pytest
 
 from es.replication.effects import WITNESS

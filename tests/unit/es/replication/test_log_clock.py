@@ -1,7 +1,5 @@
 """Log timestamps (rule R13): only the primary reads a clock, and a clock jump does not move deadlines."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The history checker: each invalid history breaks one rule, which the checker must name."""
 
-from __future__ import annotations
-
 import pytest
 
 from es.codec import GENESIS_HASH, Batch, LogEntry, encode_batch

@@ -1,7 +1,5 @@
 """Replication messages round-trip, and malformed bytes raise only RemoteProtocolError."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import msgpack

@@ -1,7 +1,5 @@
 """The cases of `min_copies` (R20) and of kept members (R5) that need exact control of the messages."""
 
-from __future__ import annotations
-
 from es.replication.messages import CompareAndSwap, Leaving, Member, Registered, sorted_members
 from es.replication.witness import Witness
 from es.testing.example_ledger import Credit

@@ -1,7 +1,5 @@
 """The primary's progress tracker, tested with acknowledgements and without a replica."""
 
-from __future__ import annotations
-
 import pytest
 
 from es.replication.messages import Member

@@ -1,7 +1,5 @@
 """The role transition table is complete, and is followed even for inputs that a healthy cluster never produces."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

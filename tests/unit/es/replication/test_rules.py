@@ -1,7 +1,5 @@
 """The replication rules, one by one, on a single replica."""
 
-from __future__ import annotations
-
 import pytest
 
 from es.codec import Batch, BatchBuilder, encode_batch

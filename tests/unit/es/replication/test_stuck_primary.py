@@ -1,7 +1,5 @@
 """When the witness finds a live primary stuck, when a backup suspects it, and when it logs a probe (R21)."""
 
-from __future__ import annotations
-
 import pytest
 
 from es.codec import GENESIS_HASH

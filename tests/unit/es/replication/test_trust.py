@@ -3,8 +3,6 @@
 The senders here have a valid server key, but send messages that a correct server never would.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from es.codec import GENESIS_HASH, Batch, BatchBuilder

@@ -1,7 +1,5 @@
 """A node without a primary reports what it is waiting for."""
 
-from __future__ import annotations
-
 import pytest
 
 from es.log.base import NodeIdentity

@@ -1,7 +1,5 @@
 """Which requests may change the witness's record of the primary and in-sync nodes, and why others are refused."""
 
-from __future__ import annotations
-
 import pytest
 
 from es.replication.effects import Halt

@@ -1,7 +1,5 @@
 """The simulated disk: which batches it has ever reported as durable, and when it is healthy."""
 
-from __future__ import annotations
-
 from es.codec import Batch, LogEntry, encode_batch
 from es.log.base import EMPTY, LogHead, LogWrite
 from es.log.chain_rules import head_of

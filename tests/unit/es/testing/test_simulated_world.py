@@ -1,7 +1,5 @@
 """The simulator's clocks, the witness's simulated disk, and the invariant checks."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Build logs that create groups and users."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 
 from es.codec import GENESIS_HASH, Batch, LogEntry, encode_batch

@@ -1,7 +1,5 @@
 """The group registry: refused requests, idempotent requests, and the rule that every user is in a group."""
 
-from __future__ import annotations
-
 import random
 
 import pytest

@@ -1,7 +1,5 @@
 """Group locks: one writer per group, granted in order as leases, and never by two lock services at once."""
 
-from __future__ import annotations
-
 from nodes.chat.lock_table import CONFIRMED_US, EPOCH_NUMBERS, LEASE_US, SUCCESSION_US, WAIT_US, LockAnswer, LockTable
 from nodes.keys.principals import Principal
 

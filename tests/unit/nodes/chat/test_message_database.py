@@ -1,7 +1,5 @@
 """A message store's SQLite database: adding, paging, copying, and opening files from earlier releases."""
 
-from __future__ import annotations
-
 import lzma
 import select
 import sqlite3

@@ -1,7 +1,5 @@
 """The RPC client's behavior when a chat service changes its endpoint."""
 
-from __future__ import annotations
-
 import asyncio
 
 from nodes.chat.principals import BINDER

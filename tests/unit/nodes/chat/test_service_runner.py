@@ -1,7 +1,5 @@
 """A bug in a chat service fails only one request, but a storage failure still stops the process."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from types import SimpleNamespace
 

@@ -1,7 +1,5 @@
 """The subscription hub: who is subscribed, which events each session receives, and how it detects missed ones."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

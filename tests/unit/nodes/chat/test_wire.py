@@ -1,7 +1,5 @@
 """Validation and decoding of chat messages."""
 
-from __future__ import annotations
-
 import json
 
 import msgpack

@@ -1,7 +1,5 @@
 """Room catalogs as spreadsheets save them."""
 
-from __future__ import annotations
-
 import pickle
 from datetime import date
 from pathlib import Path

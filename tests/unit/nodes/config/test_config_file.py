@@ -1,7 +1,5 @@
 """aulario.toml: precedence, error locations and round trips."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path

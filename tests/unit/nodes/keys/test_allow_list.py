@@ -1,7 +1,5 @@
 """The allow-list reflects the current key files, and ignores any key file that cannot be trusted."""
 
-from __future__ import annotations
-
 import errno
 import os
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Key files: permissions, validation, and keeping secrets out of messages."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

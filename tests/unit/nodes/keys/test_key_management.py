@@ -1,7 +1,5 @@
 """Creating, rotating and revoking keys. A crash must never leave a principal with a key that is not allowed."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -1,7 +1,5 @@
 """The HTTP endpoints of a process, over real connections."""
 
-from __future__ import annotations
-
 import json
 import socket
 import time

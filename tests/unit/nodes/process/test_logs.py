@@ -1,7 +1,5 @@
 """Structured logging."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

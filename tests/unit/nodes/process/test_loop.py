@@ -1,7 +1,5 @@
 """The event loop, and its handling of signals and parent processes."""
 
-from __future__ import annotations
-
 import errno
 import os
 import select

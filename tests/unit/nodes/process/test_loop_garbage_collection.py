@@ -1,7 +1,5 @@
 """After startup, the garbage collector scans only new objects and never rescans long-lived ones."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

@@ -1,7 +1,5 @@
 """Anonymous in-memory files."""
 
-from __future__ import annotations
-
 import os
 
 import pytest

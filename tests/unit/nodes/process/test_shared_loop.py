@@ -1,7 +1,5 @@
 """Several components ("participants") that share one event loop."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """A ledger's log, and the parts of a server that write its snapshots."""
 
-from __future__ import annotations
-
 from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Checkpoint files: reading, appending, torn tails and the background writer."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from threading import Event

@@ -1,7 +1,5 @@
 """How a server signs, sends, stores and verifies checkpoints, using an in-memory log."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The store of peer checkpoints accepts only valid signatures, and never replaces a newer checkpoint by an older."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """When a server signs checkpoints: at once at milestones, otherwise after a delay, and only for durable batches."""
 
-from __future__ import annotations
-
 from es.log.base import EMPTY, LogHead
 from nodes.replication.signed_checkpoints.schedule import (
     DELAY_US,

@@ -1,7 +1,5 @@
 """Rule R10: the witness's lost membership record ("register") is rebuilt from the most recent possible primaries."""
 
-from __future__ import annotations
-
 import shutil
 from dataclasses import dataclass
 from pathlib import Path

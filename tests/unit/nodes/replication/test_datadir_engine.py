@@ -1,7 +1,5 @@
 """Data directories of servers whose log is stored in an external engine (NATS JetStream)."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from dataclasses import replace
 from pathlib import Path

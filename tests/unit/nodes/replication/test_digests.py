@@ -1,7 +1,5 @@
 """State digests computed in real child processes: publication, failures, and what the child inherits."""
 
-from __future__ import annotations
-
 import errno
 import os
 import signal

@@ -1,7 +1,5 @@
 """A quiet server writes its snapshots early, if there are enough new events for their size."""
 
-from __future__ import annotations
-
 import threading
 from contextlib import closing
 from types import SimpleNamespace

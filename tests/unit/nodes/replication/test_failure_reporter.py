@@ -1,7 +1,5 @@
 """Every failure that a server survives is counted, and its log messages are rate-limited."""
 
-from __future__ import annotations
-
 from structlog.testing import capture_logs
 
 from es.replication.clock_reading import ClockReading

@@ -1,7 +1,5 @@
 """An exception in a front end fails only one message, unless the server itself has failed."""
 
-from __future__ import annotations
-
 import errno
 from contextlib import suppress
 

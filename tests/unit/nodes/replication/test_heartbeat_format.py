@@ -1,7 +1,5 @@
 """Encoding and decoding of server heartbeats."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

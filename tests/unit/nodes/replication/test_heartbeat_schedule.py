@@ -1,7 +1,5 @@
 """Which heartbeats a server publishes, and when."""
 
-from __future__ import annotations
-
 import pytest
 
 from es.replication.clock_reading import ClockReading

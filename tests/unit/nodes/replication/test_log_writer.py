@@ -1,7 +1,5 @@
 """Queued log writes are merged into one write with the same effect."""
 
-from __future__ import annotations
-
 import select
 import shutil
 import threading

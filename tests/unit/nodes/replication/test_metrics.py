@@ -1,7 +1,5 @@
 """The Prometheus metrics of a server's replica."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The links between two servers, on real sockets."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import count
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A server frees a state object that it has replaced, even after `gc.freeze()`."""
 
-from __future__ import annotations
-
 import gc
 import weakref
 

@@ -1,7 +1,5 @@
 """When snapshots are written, and that only an intact, signed snapshot of the same log is used."""
 
-from __future__ import annotations
-
 import os
 import pickle
 import random

@@ -1,7 +1,5 @@
 """The digest's fork writes the snapshots only if a peer confirms its state. Otherwise they come from the log."""
 
-from __future__ import annotations
-
 import pytest
 
 from es.log.snapshot import catch_up

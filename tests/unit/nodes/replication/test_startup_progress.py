@@ -1,7 +1,5 @@
 """A server logs its progress while it reads a long log at startup."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

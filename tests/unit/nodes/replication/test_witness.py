@@ -1,7 +1,5 @@
 """The I/O layer of the witness process."""
 
-from __future__ import annotations
-
 from contextlib import ExitStack, closing
 from pathlib import Path
 

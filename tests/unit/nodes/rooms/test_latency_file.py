@@ -1,7 +1,5 @@
 """The file of raw latency samples: round trips, rotation, and disk failures, which lose only samples."""
 
-from __future__ import annotations
-
 import errno
 import os
 from io import FileIO

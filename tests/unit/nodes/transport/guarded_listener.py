@@ -1,7 +1,5 @@
 """An authenticating listener that runs in its own thread."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from threading import Thread

@@ -1,7 +1,5 @@
 """A listener and its authenticator on real sockets, whose loop the test turns."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

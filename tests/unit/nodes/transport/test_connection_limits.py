@@ -1,7 +1,5 @@
 """Which connection a full listener evicts, and how a process divides its file descriptors among listeners."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

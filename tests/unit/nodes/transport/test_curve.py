@@ -1,7 +1,5 @@
 """Reloading keys in a running process."""
 
-from __future__ import annotations
-
 import errno
 import os
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Only an established connection that closes and is then refused shows that the peer has exited."""
 
-from __future__ import annotations
-
 import pytest
 import zmq
 

@@ -1,7 +1,5 @@
 """Fair queuing among senders. In these tests a message is only a count of requests."""
 
-from __future__ import annotations
-
 from collections import Counter, deque
 
 import pytest

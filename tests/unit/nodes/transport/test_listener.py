@@ -1,7 +1,5 @@
 """A listener and its authenticator on real sockets: which peers are admitted or refused, and what is reported."""
 
-from __future__ import annotations
-
 import os
 import socket as tcp
 import stat

@@ -1,7 +1,5 @@
 """Listener limits on real sockets: a peer cannot take others' connections or more than its share of memory."""
 
-from __future__ import annotations
-
 import os
 import socket as tcp
 from collections import deque
@@ -135,7 +133,7 @@ def send_until_closed(attacker: tcp.socket, data: bytes) -> bool:
     try:
         attacker.settimeout(1)
         attacker.sendall(data)
-    except (BrokenPipeError, ConnectionResetError):
+    except BrokenPipeError, ConnectionResetError:
         return True
     except TimeoutError:
         pass  # the listener's loop must run first

@@ -1,7 +1,5 @@
 """The watchdog reconnects in the cases where libzmq would give up permanently."""
 
-from __future__ import annotations
-
 import socket as tcp
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack

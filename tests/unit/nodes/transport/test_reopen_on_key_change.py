@@ -4,8 +4,6 @@ It waits if another program briefly takes a port. If the port stays taken, it re
 can be restarted.
 """
 
-from __future__ import annotations
-
 import socket as tcp
 from collections.abc import Callable, Iterator
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The guarantees that the socket options provide."""
 
-from __future__ import annotations
-
 import socket as tcp
 import tempfile
 from collections.abc import Callable, Iterator

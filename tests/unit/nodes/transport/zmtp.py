@@ -1,7 +1,5 @@
 """A raw ZMTP 3.0 peer (RFC 23, NULL mechanism) that can send what libzmq never would."""
 
-from __future__ import annotations
-
 import socket as tcp
 import struct
 

@@ -1,7 +1,5 @@
 """Importing lists of chat users in the formats that universities use."""
 
-from __future__ import annotations
-
 import io
 
 import pytest

@@ -1,7 +1,5 @@
 """A backup that root makes belongs to the owner of its directory."""
 
-from __future__ import annotations
-
 import os
 
 import pytest

@@ -1,7 +1,5 @@
 """The `aulario init` and `aulario config` commands."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

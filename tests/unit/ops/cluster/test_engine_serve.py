@@ -1,7 +1,5 @@
 """`aulario engine serve`."""
 
-from __future__ import annotations
-
 import socket
 from urllib.parse import urlsplit
 

@@ -1,7 +1,5 @@
 """The examples in the help of `aulario init` work on a new directory."""
 
-from __future__ import annotations
-
 import re
 import shutil
 

@@ -1,7 +1,5 @@
 """The version check of the `nats-server` for a trial cluster."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The `aulario keys` commands."""
 
-from __future__ import annotations
-
 import errno
 import json
 import os

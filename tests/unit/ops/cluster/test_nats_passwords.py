@@ -1,7 +1,5 @@
 """A password or token in a NATS URL is never printed or exported."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

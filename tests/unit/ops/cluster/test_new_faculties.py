@@ -1,7 +1,5 @@
 """Planning new faculties, and adding them to the text of aulario.toml."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

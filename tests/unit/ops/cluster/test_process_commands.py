@@ -1,7 +1,5 @@
 """A process that cannot start prints one line and exits with the matching status."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from ops.errors import INTEGRITY, USAGE

@@ -1,7 +1,5 @@
 """`aulario replace-witness` on a machine that has both servers."""
 
-from __future__ import annotations
-
 import os
 
 from es.log.directory_lock import DirectoryLock

@@ -1,7 +1,5 @@
 """The rows of `aulario status` for each kind of process."""
 
-from __future__ import annotations
-
 from contextlib import ExitStack
 from pathlib import Path
 

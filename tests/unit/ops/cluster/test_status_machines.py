@@ -1,7 +1,5 @@
 """`aulario status` explains faults between machines, given what the processes report."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Cluster readiness, and the status of unresponsive and foreign processes."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """The supervisor starts, stops and restarts real child processes."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,7 +1,5 @@
 """Generated systemd units work whatever the cluster's directory or the installation's path contains."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import shutil

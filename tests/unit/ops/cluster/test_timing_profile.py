@@ -1,7 +1,5 @@
 """A timing profile in aulario.toml takes effect, or a warning explains why it does not."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The simulator's check of a refusal that arrives after the same request was decided."""
 
-from __future__ import annotations
-
 import pytest
 
 from es.testing.checker import InvariantChecker, InvariantViolation

@@ -1,7 +1,5 @@
 """The journal of replies to programs: a request never gets the result of another request with its id (A10)."""
 
-from __future__ import annotations
-
 import pytest
 
 from es.testing.checker import InvariantChecker, InvariantViolation

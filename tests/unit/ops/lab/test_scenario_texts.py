@@ -1,7 +1,5 @@
 """The message catalogs and options of the narrated scenarios."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

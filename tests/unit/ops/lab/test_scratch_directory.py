@@ -1,7 +1,5 @@
 """Scratch directories and the reservation of ports."""
 
-from __future__ import annotations
-
 import os
 import secrets
 import socket

@@ -1,7 +1,5 @@
 """The tour's term and traffic, decided by the real state machine."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from datetime import date, timedelta

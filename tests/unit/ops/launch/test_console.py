@@ -1,7 +1,5 @@
 """How `aulario up` fits its lines to a terminal."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import subprocess

@@ -1,7 +1,5 @@
 """The lines that `aulario up` prints for the statuses of its servers."""
 
-from __future__ import annotations
-
 from ops.launch.event_lines import ALERT_LINES_MAX, ALERT_WINDOW_S, REJOIN_WITHIN_S, EventReporter
 
 

@@ -1,7 +1,5 @@
 """Build small XLSX and ODS files for import tests."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from io import BytesIO
 from typing import Any

@@ -1,7 +1,5 @@
 """Import lists into a log that keeps their tables, and vary their columns."""
 
-from __future__ import annotations
-
 from ops.lists.answers.meanings import Answers, parse_value_option
 from ops.services.imports.list_reader import ListReader, ReadOptions
 from projections.rooms.directory.commands import ChangeDirectory

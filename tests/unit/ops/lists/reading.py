@@ -1,7 +1,5 @@
 """Read a list for a term with dates, and list the days on which its rows are booked."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 
 from ops.lists.list_options import ListOptions, TermDetails

@@ -1,7 +1,5 @@
 """A cell is read with the help of its row, its column and the term. Text that cannot be read makes its row unclear."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

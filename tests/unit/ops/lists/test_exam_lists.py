@@ -1,7 +1,5 @@
 """Exam lists: dates are never dropped, and a start may come with a duration."""
 
-from __future__ import annotations
-
 import pytest
 
 from ops.lists.files.diagnostics import InvalidImportFile

@@ -1,7 +1,5 @@
 """Details, row ids, further enrollments and the rooms that a list names."""
 
-from __future__ import annotations
-
 import pytest
 
 from es.name_validation import is_name

@@ -1,7 +1,5 @@
 """A list is read only through its table of columns, which the log keeps."""
 
-from __future__ import annotations
-
 import shlex
 
 import pytest

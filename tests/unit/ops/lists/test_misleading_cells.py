@@ -1,7 +1,5 @@
 """Cells that look like a date or a time, but are not the meeting's."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

@@ -1,7 +1,5 @@
 """Import an export of `aulario allocations` into its own term."""
 
-from __future__ import annotations
-
 import csv
 from contextlib import redirect_stdout
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Rows of one section at the same time are parallel classes if both their rooms and their instructors differ."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import msgspec

@@ -3,8 +3,6 @@
 ROOM_LISTS names the folder that contains them, in `lists/` and `registrar/`.
 """
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

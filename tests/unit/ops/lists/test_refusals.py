@@ -1,7 +1,5 @@
 """A refused list gets a message that names the cause, and a table whose columns the user can choose."""
 
-from __future__ import annotations
-
 import re
 from datetime import date
 from pathlib import Path

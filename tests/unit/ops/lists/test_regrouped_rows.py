@@ -1,7 +1,5 @@
 """Reimporting rows with additional columns recognizes the rooms that they got in the earlier import."""
 
-from __future__ import annotations
-
 import pytest
 
 from ops.lists.list_options import ListOptions

@@ -1,7 +1,5 @@
 """Importing request lists, in which each row is one request."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import Any
 

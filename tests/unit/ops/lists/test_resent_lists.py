@@ -1,7 +1,5 @@
 """How a list that is sent again is divided."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from unittest.mock import patch
 

@@ -1,7 +1,5 @@
 """Cancelled and online rows get no room, and overlapping rows get one, without booking earlier imports again."""
 
-from __future__ import annotations
-
 import pytest
 
 from ops.lists.files.diagnostics import InvalidImportFile

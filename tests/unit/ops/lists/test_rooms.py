@@ -1,7 +1,5 @@
 """Importing room lists in the formats that universities use."""
 
-from __future__ import annotations
-
 import csv
 from datetime import datetime, time
 from io import StringIO

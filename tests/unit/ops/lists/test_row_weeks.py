@@ -1,7 +1,5 @@
 """A row meets where its weeks, dates and days agree, or is reported."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from random import Random
 

@@ -1,7 +1,5 @@
 """Weekdays, dates, weeks and implausible times in files of sections."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from datetime import date

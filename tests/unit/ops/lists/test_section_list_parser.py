@@ -1,7 +1,5 @@
 """A faulty row of a list that is sent to the API costs at most its own section."""
 
-from __future__ import annotations
-
 import pytest
 
 from es.name_validation import is_name

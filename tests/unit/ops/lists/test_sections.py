@@ -1,7 +1,5 @@
 """Importing section lists, whose rows have meeting times."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from typing import Any
 

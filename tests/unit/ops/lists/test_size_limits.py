@@ -1,7 +1,5 @@
 """Reading stops at the row limit, and a file that was not read to its end is never imported."""
 
-from __future__ import annotations
-
 import tracemalloc
 from io import BytesIO
 from zipfile import ZipFile

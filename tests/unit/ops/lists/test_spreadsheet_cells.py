@@ -1,7 +1,5 @@
 """Cells are read as a spreadsheet displays them, and whatever Aulario writes can be read back."""
 
-from __future__ import annotations
-
 from io import BytesIO, StringIO
 from zipfile import ZipFile
 

@@ -1,7 +1,5 @@
 """Which rows, columns and sheets of an import file are read as room requests, and which are skipped."""
 
-from __future__ import annotations
-
 import pytest
 
 from ops.lists.files.diagnostics import InvalidImportFile

@@ -1,7 +1,5 @@
 """Meeting times are parsed as people write them, and ambiguous ones are refused."""
 
-from __future__ import annotations
-
 import pytest
 
 from ops.lists.times.time_parser import MeetingTimeParser, TimeParseError

@@ -1,7 +1,5 @@
 """An import accounts for the columns and sheets that it leaves out, and its advice never makes a result worse."""
 
-from __future__ import annotations
-
 import pytest
 
 from ops.commands.rooms.options.import_files import print_file_warnings, read_import_file

@@ -1,7 +1,5 @@
 """The values that a preview shows, their meanings, and the answers that are kept."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from hashlib import sha256
 

@@ -1,7 +1,5 @@
 """Read a list for a term without dates."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ops.lists.list_options import ListOptions

@@ -1,7 +1,5 @@
 """Read and edit the log and the checkpoints of a stopped node."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Sequence
 from pathlib import Path

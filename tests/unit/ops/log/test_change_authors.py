@@ -1,7 +1,5 @@
 """A row of `replay --since` names the author of the change that it reports, and describes the whole net change."""
 
-from __future__ import annotations
-
 import pytest
 
 from projections.rooms.commands import Amendment, CorrectPlacements, PlacementChange

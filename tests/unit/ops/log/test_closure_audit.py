@@ -1,7 +1,5 @@
 """Closures in `room week --on` and in the log's filter by term, whichever term stores them."""
 
-from __future__ import annotations
-
 import csv
 from datetime import date
 from io import StringIO

@@ -1,7 +1,5 @@
 """`aulario log` and `aulario audit` on a stopped node's directory."""
 
-from __future__ import annotations
-
 import csv
 import json
 import shutil

@@ -1,7 +1,5 @@
 """The filters and readable rows of `log tail` and `log export`, and the notes of `replay` that lead to them."""
 
-from __future__ import annotations
-
 import csv
 import shlex
 import subprocess

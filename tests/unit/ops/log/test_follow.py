@@ -1,7 +1,5 @@
 """Following a log yields every batch once and in order, even if the log is replaced."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """`log export` and the log page select the events of one import, and the changes to meetings that had ended."""
 
-from __future__ import annotations
-
 import re
 from functools import partial
 

@@ -1,7 +1,5 @@
 """`aulario replay --quick` lists what a full replay lists, and says which terms it has checked."""
 
-from __future__ import annotations
-
 import pytest
 
 from es.codec import decode_batch, encode_batch

@@ -1,7 +1,5 @@
 """A command reads logs in a child process, and any signal ends both processes."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

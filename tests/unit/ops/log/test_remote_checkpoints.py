@@ -1,7 +1,5 @@
 """`aulario audit check` compares the local log with the checkpoints of a server on another machine."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

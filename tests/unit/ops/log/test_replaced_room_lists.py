@@ -1,7 +1,5 @@
 """Closures that precede a new room list. An unused term takes the list in its order, which changes room positions."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

@@ -1,7 +1,5 @@
 """`aulario replay`, `--at` and room histories, on a cluster's logs, on a bare read-only copy and on a backup."""
 
-from __future__ import annotations
-
 import csv
 import re
 import shutil

@@ -1,7 +1,5 @@
 """`aulario audit check --receipts` compares every field of a saved result with the log."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from copy import deepcopy

@@ -1,7 +1,5 @@
 """`aulario log verify` with contradicting, missing and untrusted checkpoints."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Two terms and their year, for tests of closures in the audit."""
 
-from __future__ import annotations
-
 from ops.log.event_criteria import EventCriteria
 from ops.log.event_selection import EventSelection
 from projections.rooms.commands import CorrectPlacements, OpenTerm, Result, SetTermDates

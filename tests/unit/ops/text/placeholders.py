@@ -1,7 +1,5 @@
 """The placeholders in a file of translated texts."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """The encoding of values as JSON."""
 
-from __future__ import annotations
-
 import io
 import json
 import sys

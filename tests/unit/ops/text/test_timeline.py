@@ -1,7 +1,5 @@
 """A step of a booking's timeline says what changed, in every command that lists it."""
 
-from __future__ import annotations
-
 from contextlib import closing
 
 import pytest

@@ -1,7 +1,5 @@
 """Every text of the pages exists in every language."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 from importlib import resources

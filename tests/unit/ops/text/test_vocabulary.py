@@ -1,7 +1,5 @@
 """Registrars, lecturers and students read one word for each thing, and none of the servers' terms."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 from importlib import resources

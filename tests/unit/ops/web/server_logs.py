@@ -1,7 +1,5 @@
 """Write the servers' logs that a web interface follows, and wait for it in an event loop."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Oversized request bodies are refused before they are read or decoded, and the largest real ones are accepted."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

@@ -1,7 +1,5 @@
 """The reading routes, pages and chat in a running term: past meetings, overlapping terms and details."""
 
-from __future__ import annotations
-
 import json
 import re
 

@@ -1,7 +1,5 @@
 """The web interface on another address than 127.0.0.1. Linux routes all of 127.0.0.0/8 to the loopback device."""
 
-from __future__ import annotations
-
 import socket
 from http.client import HTTPConnection
 from ipaddress import ip_address

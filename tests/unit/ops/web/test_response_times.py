@@ -1,7 +1,5 @@
 """The labels of HTTP response times."""
 
-from __future__ import annotations
-
 from ops.web.response_times import ResponseTimeMiddleware
 from tests.unit.ops.web.dated_site import Site
 from tests.unit.ops.web.dated_site import set_clock as set_clock

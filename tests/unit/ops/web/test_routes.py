@@ -1,7 +1,5 @@
 """Routes declare who may use them."""
 
-from __future__ import annotations
-
 import pytest
 from starlette.routing import Route
 

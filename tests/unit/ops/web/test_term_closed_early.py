@@ -1,7 +1,5 @@
 """A closed term has no meeting that begins after it was closed, in any view."""
 
-from __future__ import annotations
-
 from datetime import date, datetime
 from zoneinfo import ZoneInfo
 

@@ -1,7 +1,5 @@
 """The audit finds what a primary that ignored a rule would log."""
 
-from __future__ import annotations
-
 import pytest
 
 from projections.rooms.audit.checker import check_rooms

@@ -1,7 +1,5 @@
 """The audit checker: each edited log breaks one rule, which the checker must report."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

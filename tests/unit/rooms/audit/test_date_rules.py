@@ -1,7 +1,5 @@
 """The audit's rules for dates. Each test forges one event of a valid log, which the checker must then report."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

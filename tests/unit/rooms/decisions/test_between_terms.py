@@ -1,7 +1,5 @@
 """Faculties and lecturers gain rooms in a year only within the gaps between terms."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from random import Random
 

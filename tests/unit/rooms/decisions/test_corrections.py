@@ -1,7 +1,5 @@
 """Corrections of room assignments in an open term."""
 
-from __future__ import annotations
-
 import pytest
 
 from projections.rooms.audit.checker import check_rooms

@@ -1,7 +1,5 @@
 """Bookings with real dates: first and last days, changes from today, single meetings, and terms that share rooms."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

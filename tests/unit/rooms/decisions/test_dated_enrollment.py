@@ -1,7 +1,5 @@
 """An enrollment for all meetings of a booking for single dates belongs to the booking, and moves with it."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

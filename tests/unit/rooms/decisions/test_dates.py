@@ -1,7 +1,5 @@
 """Term dates, limited corrections, amendments and undo, from commands to dated queries."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date
 

@@ -1,7 +1,5 @@
 """Validation of names, and the wording and length of refusal reasons."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

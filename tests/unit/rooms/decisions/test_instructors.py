@@ -1,7 +1,5 @@
 """What the primary accepts from an instructor, and who may set accounts or create a personal feed."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

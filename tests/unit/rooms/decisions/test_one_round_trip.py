@@ -1,7 +1,5 @@
 """Requests that accept their proposal in advance are reserved and confirmed in one decision."""
 
-from __future__ import annotations
-
 import random
 
 import pytest

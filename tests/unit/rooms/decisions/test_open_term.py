@@ -1,7 +1,5 @@
 """Opening a term with a room list, and replacing the list later."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from uuid import UUID
 

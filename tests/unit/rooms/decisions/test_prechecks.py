@@ -1,7 +1,5 @@
 """Checks for likely mistakes in a request, and longer holds for reviewing a proposal."""
 
-from __future__ import annotations
-
 import pytest
 
 from projections.rooms.commands import Proposal, Release

@@ -1,7 +1,5 @@
 """A release or correction that names the position at which it was planned."""
 
-from __future__ import annotations
-
 import pytest
 
 from es.machine import Accepted

@@ -1,7 +1,5 @@
 """A requester's request, from asking to its answer, and what the requester may do afterwards."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from itertools import permutations
 

@@ -1,7 +1,5 @@
 """What format level 2 adds: moments, releases and reinstatements for periods, undo marks, digests and crowded rooms."""
 
-from __future__ import annotations
-
 from datetime import date, datetime
 from zoneinfo import ZoneInfo
 

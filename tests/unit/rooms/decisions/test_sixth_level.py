@@ -1,7 +1,5 @@
 """Format level 6 adds the hash of an imported file."""
 
-from __future__ import annotations
-
 import pytest
 
 from projections.rooms.directory.events import FormatLevelRaised, ImportStarted

@@ -1,7 +1,5 @@
 """A term's rules, as they apply to faculties and operators."""
 
-from __future__ import annotations
-
 import pytest
 
 from projections.rooms.commands import (

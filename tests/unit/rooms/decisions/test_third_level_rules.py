@@ -1,7 +1,5 @@
 """The rules that apply from format level 3, and the audit of a primary that ignores them."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, date, datetime, timezone
 from zoneinfo import ZoneInfo

@@ -1,7 +1,5 @@
 """A state machine with an active directory, and helpers that build grants and attributed commands."""
 
-from __future__ import annotations
-
 from hashlib import sha256
 
 from projections.rooms import events

@@ -1,7 +1,5 @@
 """The audit finds forged events of the directory, and events that no valid grant or import could have caused."""
 
-from __future__ import annotations
-
 import pytest
 
 from projections.rooms import events

@@ -1,7 +1,5 @@
 """Changes of the directory: the activation, the life of a grant, faculties and imports."""
 
-from __future__ import annotations
-
 import json
 
 import msgpack

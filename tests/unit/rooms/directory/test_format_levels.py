@@ -1,7 +1,5 @@
 """The format level keeps the log readable for older releases until an operator raises it."""
 
-from __future__ import annotations
-
 import pytest
 
 from es.machine import UnknownEvent

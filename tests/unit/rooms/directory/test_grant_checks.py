@@ -1,7 +1,5 @@
 """The primary checks the grant that a command names, whatever the web interface believes."""
 
-from __future__ import annotations
-
 import pytest
 
 from es.machine import ReadResult

@@ -1,7 +1,5 @@
 """The answers that imports keep in the directory."""
 
-from __future__ import annotations
-
 from projections.rooms.directory.events import FormatLevelRaised, ImportAnswersSaved
 from projections.rooms.directory.import_answers import HEADERS_PER_FACULTY_MAX, ROOM_LISTS
 from tests.unit.rooms.directory.office import grant, holder_of

@@ -1,7 +1,5 @@
 """The primary lets one web interface at a time send the mail, and never lets its position go back."""
 
-from __future__ import annotations
-
 import pytest
 
 from projections.rooms import events

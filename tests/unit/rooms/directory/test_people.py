@@ -1,7 +1,5 @@
 """People's roles, blocks and bindings, as the primary enforces them and the audit checks them."""
 
-from __future__ import annotations
-
 from itertools import product
 
 import pytest

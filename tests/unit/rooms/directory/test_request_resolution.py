@@ -1,7 +1,5 @@
 """A program has one id however its requests arrive, and a defaulted term is the cluster's current term."""
 
-from __future__ import annotations
-
 import pytest
 
 from projections.rooms.decisions.request_resolution import ASSIGNED_IDS

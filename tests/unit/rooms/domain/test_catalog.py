@@ -1,7 +1,5 @@
 """Catalogs: room order, catalog ids and validation messages."""
 
-from __future__ import annotations
-
 import random
 from dataclasses import fields
 

@@ -1,7 +1,5 @@
 """Requests for certain hours and weeks, which let several sections share a room."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Which spellings count as the same name."""
 
-from __future__ import annotations
-
 import pytest
 
 from projections.rooms.domain.name_matching import are_alike, normalize_name, normalize_term_name

@@ -1,7 +1,5 @@
 """Transaction ids are stored compactly, round-trip exactly and do not collide."""
 
-from __future__ import annotations
-
 import uuid
 
 import pytest

@@ -1,7 +1,5 @@
 """A booking and its timeline, as of any event."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import pytest

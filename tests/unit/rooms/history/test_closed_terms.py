@@ -1,7 +1,5 @@
 """The requests of a closed term stay compressed until someone reads them."""
 
-from __future__ import annotations
-
 import zlib
 from datetime import date
 

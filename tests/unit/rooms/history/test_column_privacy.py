@@ -1,7 +1,5 @@
 """Nothing outside `history/` reads its storage. The attributes are public only because they were released."""
 
-from __future__ import annotations
-
 import ast
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The exported form of each event."""
 
-from __future__ import annotations
-
 import json
 import uuid
 

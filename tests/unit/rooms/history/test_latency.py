@@ -1,7 +1,5 @@
 """The latency read model merges the log and the timings of servers, faculties and programs into one row per request."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from uuid import uuid4

@@ -1,7 +1,5 @@
 """A view of the past lists the rooms' occupants in the order that it had at the time."""
 
-from __future__ import annotations
-
 from projections.rooms.commands import Change
 from tests.unit.rooms.planning.campus import TERM
 from tests.unit.rooms.planning.registrar import Registrar

@@ -1,7 +1,5 @@
 """A campus of four rooms, on which assigning rooms in file order wastes the only room with computers."""
 
-from __future__ import annotations
-
 from projections.rooms.commands import OpenTerm
 from projections.rooms.domain.catalog import CLASSROOM, LAB, Room, default_catalog
 from projections.rooms.domain.meeting_times import parse_meeting_times

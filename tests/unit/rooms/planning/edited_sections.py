@@ -1,7 +1,5 @@
 """A section, the edits that a registrar makes to it, and the lists that regroup it."""
 
-from __future__ import annotations
-
 from tests.unit.rooms.planning.office import HEADER, KEEP, day, ranged
 
 ACCOUNTS = HEADER.replace("\n", ",accounts\n")

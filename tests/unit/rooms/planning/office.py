@@ -1,7 +1,5 @@
 """Send lists and edit their bookings with the real commands, in a term of ten weeks."""
 
-from __future__ import annotations
-
 import csv
 from contextlib import contextmanager
 from datetime import timedelta

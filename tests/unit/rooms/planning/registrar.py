@@ -1,7 +1,5 @@
 """Import files into a state machine, in the steps of their previews."""
 
-from __future__ import annotations
-
 from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import replace
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Adding, changing or dropping a meaning never books a row twice."""
 
-from __future__ import annotations
-
 import re
 from functools import partial
 from itertools import permutations

@@ -1,7 +1,5 @@
 """Lists that are sent again, exam lists and cross-listed sections, from the file to the servers' state."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

@@ -1,7 +1,5 @@
 """A list takes no seats from the dates on which a class has a higher enrollment."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.unit.rooms.planning.office import day

@@ -1,7 +1,5 @@
 """Imports with dates, and imports into a running term. The term runs from August 31, with exams from December 14."""
 
-from __future__ import annotations
-
 from datetime import date
 from uuid import uuid4
 

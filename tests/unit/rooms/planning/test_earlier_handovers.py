@@ -1,7 +1,5 @@
 """Naming a class's future instructors again gives them all its coming meetings."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.laws.campus import run_command

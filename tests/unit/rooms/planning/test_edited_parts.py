@@ -1,7 +1,5 @@
 """A row does not book again what another booking of its section has, and `allocations --into` shows that room."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.unit.rooms.planning.office import (

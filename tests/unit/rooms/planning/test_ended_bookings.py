@@ -1,7 +1,5 @@
 """A row finds its booking after a release by hand, however the row changes. Otherwise it would revive the class."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.laws.campus import TERM

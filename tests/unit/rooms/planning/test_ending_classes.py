@@ -1,7 +1,5 @@
 """A list that omits past meetings stays a list of classes in the term's last weeks."""
 
-from __future__ import annotations
-
 from tests.unit.rooms.planning.office import dated, day, ranged
 
 COMPLETE = "--release-missing"

@@ -1,7 +1,5 @@
 """What an import's preview and undo say about decisions that were made since."""
 
-from __future__ import annotations
-
 import pytest
 
 from ops.text.row_changes import change_in_words

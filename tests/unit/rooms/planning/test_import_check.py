@@ -1,7 +1,5 @@
 """An import that would lose a meeting or an edit by hand reports a conflict, and leaves the section alone."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from unittest.mock import patch
 

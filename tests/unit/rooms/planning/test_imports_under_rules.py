@@ -1,7 +1,5 @@
 """Imports into a running term whose past is locked."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 import pytest

@@ -1,7 +1,5 @@
 """A new booking takes over the edits of the bookings that it replaces, or that were released while its row was gone."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.unit.rooms.planning.edited_sections import (

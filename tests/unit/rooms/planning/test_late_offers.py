@@ -1,7 +1,5 @@
 """An offer for a denied request books no meeting that has ended."""
 
-from __future__ import annotations
-
 import pytest
 
 from ops.services.bookings.denials import find_offers, find_smaller_rooms, remedy_requirements

@@ -1,7 +1,5 @@
 """A list that is sent again is compared with its last import and with what was changed by hand since."""
 
-from __future__ import annotations
-
 import pytest
 
 from ops.services.bookings.correction_effects import build_exact_amendment

@@ -1,7 +1,5 @@
 """A faculty's unnamed lists of classes and of exams leave each other's bookings alone."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Cancelled and moved meetings merge with a list in the same way, however its rows spell their dates."""
 
-from __future__ import annotations
-
 from itertools import product
 
 import pytest

@@ -1,7 +1,5 @@
 """A changed row gives its booking no meeting on a day that is over."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """Imports that plan room assignments: the preview, the order of requests, and results that differ from the preview."""
 
-from __future__ import annotations
-
 from uuid import NAMESPACE_OID, uuid5
 
 from nodes.rooms.wire import result_message

@@ -1,7 +1,5 @@
 """Import previews, computed on a copy of the servers' state."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ops.services.imports.bulk_submit import describe_result

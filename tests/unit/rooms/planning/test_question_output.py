@@ -1,7 +1,5 @@
 """How commands show questions, and that a question or an answer alone is no news to lecturers and students."""
 
-from __future__ import annotations
-
 import csv
 import re
 from pathlib import Path

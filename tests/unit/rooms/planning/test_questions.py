@@ -1,7 +1,5 @@
 """An import asks once about a row that it cannot apply. `Office.send` checks that an unchanged list logs nothing."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

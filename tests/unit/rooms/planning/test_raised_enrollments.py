@@ -1,7 +1,5 @@
 """An enrollment that was raised by hand covers the list's smaller numbers."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.unit.rooms.planning.office import day, ranged

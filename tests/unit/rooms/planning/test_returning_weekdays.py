@@ -1,7 +1,5 @@
 """A cancellation outlasts its weekday, however a list spells its dates."""
 
-from __future__ import annotations
-
 from itertools import product
 
 import pytest

@@ -1,7 +1,5 @@
 """An import respects a room only while someone's choice, a closure or the class's growth explains it."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.unit.rooms.planning.office import day, ranged

@@ -1,7 +1,5 @@
 """The clashes of instructors that an import's preview lists."""
 
-from __future__ import annotations
-
 from projections.rooms.commands import OpenTerm, SetTermDates
 from projections.rooms.domain.clashes import CLASHES_MAX
 from projections.rooms.domain.meeting_times import parse_meeting_times

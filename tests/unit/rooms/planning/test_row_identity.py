@@ -1,7 +1,5 @@
 """A row keeps its booking and its exceptions when its name, length, features or rooms change."""
 
-from __future__ import annotations
-
 import pytest
 
 from projections.rooms.commands import ACCEPTED, Amendment, Change

@@ -1,7 +1,5 @@
 """A list gives each instructor the meetings of their own rows. The term runs from 31 August to 11 December."""
 
-from __future__ import annotations
-
 from datetime import date, datetime
 
 import pytest

@@ -1,7 +1,5 @@
 """A class whose times or enrollment change gets a room with enough seats wherever one is free."""
 
-from __future__ import annotations
-
 from itertools import count
 from pathlib import Path
 

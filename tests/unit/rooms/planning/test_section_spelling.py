@@ -1,7 +1,5 @@
 """Reimporting a file does not duplicate requests if a spreadsheet has reformatted its section names."""
 
-from __future__ import annotations
-
 import pytest
 
 from ops.lists.list_options import ListOptions

@@ -1,7 +1,5 @@
 """A section whose rows name several rooms at the same time gets them all if rooms are kept."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """A class keeps a room that a talk or a closure takes on a few of its dates."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

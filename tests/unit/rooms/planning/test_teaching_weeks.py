@@ -1,7 +1,5 @@
 """`--week-numbers teaching` skips the weeks whose Monday to Friday all lie in breaks."""
 
-from __future__ import annotations
-
 from datetime import date
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """An import that was interrupted while it copied edits to a new booking starts that copy again."""
 
-from __future__ import annotations
-
 from itertools import count
 from pathlib import Path
 

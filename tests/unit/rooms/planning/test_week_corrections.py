@@ -1,7 +1,5 @@
 """Imports of lists whose weeks are doubtful, or were misread by releases up to 0.9.0."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from pathlib import Path
 

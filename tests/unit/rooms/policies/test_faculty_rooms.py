@@ -1,7 +1,5 @@
 """Rooms restricted to some faculties. Other faculties get them only through an operator's correction."""
 
-from __future__ import annotations
-
 import pytest
 
 from projections.rooms import events

@@ -1,7 +1,5 @@
 """A request may name the room that a plan chose for it."""
 
-from __future__ import annotations
-
 import pytest
 
 from nodes.rooms.wire.schema import ProgramRequest, decode_program_fields, decode_server_request, fields_of

@@ -1,7 +1,5 @@
 """The allocation history agrees with the state, and also keeps ended allocations."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

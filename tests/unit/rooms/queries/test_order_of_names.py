@@ -1,7 +1,5 @@
 """Names that differ only in case and accents are listed in the same order by every process."""
 
-from __future__ import annotations
-
 from projections.rooms.domain.attribution import COMMAND, Attribution
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory

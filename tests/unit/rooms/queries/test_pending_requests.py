@@ -1,7 +1,5 @@
 """Queries in a term with rules. They must not take a requester's request for a short hold or for a course."""
 
-from __future__ import annotations
-
 from datetime import date
 
 from ops.services.calendars.calendar_sections import select_sections

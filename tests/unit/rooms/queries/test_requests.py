@@ -1,7 +1,5 @@
 """Each request's lifecycle and explanation agree with the log and with a replay."""
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any
 

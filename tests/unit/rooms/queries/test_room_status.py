@@ -1,7 +1,5 @@
 """The room status at any event equals a replay up to that event."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

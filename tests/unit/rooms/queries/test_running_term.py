@@ -1,7 +1,5 @@
 """Queries on a running term: what needs a decision, past meetings, closures, and terms that share rooms."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

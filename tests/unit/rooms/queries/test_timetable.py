@@ -1,7 +1,5 @@
 """Weekly timetables of rooms, programs and buildings."""
 
-from __future__ import annotations
-
 import pytest
 
 from projections.rooms.commands import CloseTerm

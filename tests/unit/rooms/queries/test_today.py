@@ -1,7 +1,5 @@
 """The overview of a day: free rooms by the hour, and what needs a decision."""
 
-from __future__ import annotations
-
 import random
 from datetime import date, timedelta
 from uuid import NAMESPACE_OID, uuid5

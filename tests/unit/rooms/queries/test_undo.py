@@ -1,7 +1,5 @@
 """The undo of a correction on a later day."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 import pytest

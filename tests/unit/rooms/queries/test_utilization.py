@@ -1,7 +1,5 @@
 """Room utilization: the share of time in use and of seats filled."""
 
-from __future__ import annotations
-
 import pytest
 
 from projections.rooms.commands import CloseTerm, Correct

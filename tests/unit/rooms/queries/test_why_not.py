@@ -1,7 +1,5 @@
 """The reasons why a booking did not get a room."""
 
-from __future__ import annotations
-
 import pytest
 
 from ops.text.translations import get_translations

@@ -1,7 +1,5 @@
 """Quotas: no single faculty or program can exhaust a limited resource."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -5,8 +5,6 @@
 /sistema/programas               the same page for every user; others than operators see only their own tokens
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import Any, Final, NamedTuple

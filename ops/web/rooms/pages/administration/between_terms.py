@@ -1,7 +1,5 @@
 """/periodos/reglas/entre-periodos: show and set the status and the rules of the time between terms."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from starlette.exceptions import HTTPException

@@ -1,7 +1,5 @@
 """Make a term that a page has created a draft."""
 
-from __future__ import annotations
-
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 

@@ -1,7 +1,5 @@
 """The steps that prepare a term: its rooms, its dates, its courses, and its rules and status."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import islice
 from typing import Final, NamedTuple

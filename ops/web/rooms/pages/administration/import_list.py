@@ -1,7 +1,5 @@
 """Describe imports for the log and for each term's list."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from typing import NamedTuple
 

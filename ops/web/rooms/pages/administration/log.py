@@ -1,7 +1,5 @@
 """/registro: the event list, the room map as of any event, and the result of verifying the log."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Sequence
 from functools import partial

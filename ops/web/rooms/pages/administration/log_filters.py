@@ -1,7 +1,5 @@
 """The filters of the log page."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import date

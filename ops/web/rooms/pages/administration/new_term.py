@@ -1,7 +1,5 @@
 """/periodos/nuevo: open a term with the rooms and rules of the last one."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 from typing import Final

@@ -1,7 +1,5 @@
 """Internal: keep the rooms of overlapping terms alike, for the pages that change a term."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import NamedTuple

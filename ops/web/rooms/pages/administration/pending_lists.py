@@ -1,7 +1,5 @@
 """Internal: the room lists that await confirmation in a preview: uploaded files, and edits of one room."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import Final, NamedTuple, TypeAlias
 

@@ -1,7 +1,5 @@
 """Internal: the rows of the page *People*."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """Internal: a person's page under *People*, and its forms. `access` has the routes, which are for operators only."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Internal: /periodos/retiradas, which offers to close the rooms that a saved list has removed."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 

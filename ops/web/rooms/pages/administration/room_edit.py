@@ -1,7 +1,5 @@
 """Internal: /aulas/editar, the form for one room's seats, features and reservations."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

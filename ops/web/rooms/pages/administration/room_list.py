@@ -1,7 +1,5 @@
 """Internal: /periodos/lista/KEY, which previews a room list and saves it."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 from uuid import NAMESPACE_OID, uuid4, uuid5

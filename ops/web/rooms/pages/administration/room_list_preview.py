@@ -1,7 +1,5 @@
 """Internal: render the preview of a room list, with its effects on the term and on other terms."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from datetime import date

@@ -1,7 +1,5 @@
 """Internal: /periodos/lista, which reads an uploaded room list and leads to its preview."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 from urllib.parse import parse_qs

@@ -1,7 +1,5 @@
 """/sistema: the status of each process, the number of log copies, recent latency and the last failovers."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import accumulate, groupby

@@ -1,7 +1,5 @@
 """/periodos/fechas: set the first and last day of a term, add or remove breaks, and choose the time zone."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 from typing import Final

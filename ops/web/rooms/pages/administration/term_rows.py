@@ -1,7 +1,5 @@
 """Internal: the rows of the table under *Terms*. All years share one row."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """/periodos/reglas: show and set a term's rules."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from starlette.exceptions import HTTPException

@@ -1,7 +1,5 @@
 """/periodos: list, choose and close terms."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import lru_cache, partial
 from itertools import filterfalse

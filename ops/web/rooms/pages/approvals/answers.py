@@ -1,7 +1,5 @@
 """/solicitudes/respuestas: approve or reject the pending requests that the start page lists."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 from typing import Any, Final, NamedTuple, TypeAlias

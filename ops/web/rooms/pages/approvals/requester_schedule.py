@@ -1,7 +1,5 @@
 """/aulas for requesters: the public timetable, with links to ask for its free times."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from starlette.requests import Request

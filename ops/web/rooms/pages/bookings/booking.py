@@ -1,7 +1,5 @@
 """/pedir/aula: the short form that books chosen rooms for a date, or with which a requester asks for one."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import lru_cache
 from typing import Final

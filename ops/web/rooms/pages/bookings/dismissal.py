@@ -1,7 +1,5 @@
 """/solicitudes/N/descartar: remove a denied request from the list of pending decisions."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from urllib.parse import urlencode
 

@@ -1,7 +1,5 @@
 """/solicitudes/N/cambiar and /solicitudes/N/horas: edit a booking's name, details, accounts, needs and times."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

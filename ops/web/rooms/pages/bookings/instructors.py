@@ -1,7 +1,5 @@
 """/solicitudes/N/docentes: choose who teaches some of a booking's meetings."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

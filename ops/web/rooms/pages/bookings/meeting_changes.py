@@ -1,7 +1,5 @@
 """/reunion/mover, horario, cancelar and restaurar: the steps from a booking's page to a change's preview."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
 from typing import Any, Final, NamedTuple

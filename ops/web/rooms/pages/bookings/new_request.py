@@ -1,7 +1,5 @@
 """/pedir: the form for requesting rooms."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from hashlib import sha256
@@ -16,7 +14,7 @@ from starlette.responses import RedirectResponse, Response
 from es.name_validation import clean_text, find_name_error
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
-from nodes.rooms.wire.schema import UNKNOWN, Res
+from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from ops.lists.tables.cells import split_labels
 from ops.services.bookings.book import NewBooking, find_spread_error, plan_booking
 from ops.services.bookings.fields import BookingFields
@@ -24,7 +22,7 @@ from ops.services.bookings.hold import plan_hold
 from ops.services.bookings.new_requests import apply_date_range
 from ops.services.bookings.submit import were_hours_ignored
 from ops.services.days import DayRange
-from ops.services.imports.term_for_import import RoomRequest, inherit_denied_row_origin
+from ops.services.imports.term_for_import import inherit_denied_row_origin
 from ops.text.dates import requested_times_in_words
 from ops.text.placements import closures_in_words
 from ops.text.refusals import translate_refusal
@@ -42,7 +40,7 @@ from ops.web.views.faculty_order import ordered_faculties
 from ops.web.views.room_choice import suitable_rooms
 from ops.web.views.room_map import RoomMap, RoomMapBuilder, free_rooms_headline
 from ops.web.views.time_input import TimeInput, parse_times_input
-from projections.rooms.commands import ACCEPTED, CANCELED, DENIED
+from projections.rooms.commands import ACCEPTED, CANCELED, DENIED, Reserve
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.headcount import headcount_as_seats
 from projections.rooms.domain.limits import ROOMS_PER_REQUEST_MAX
@@ -112,7 +110,9 @@ def build_routes(
             return None
         return _parse_booking(values, time_input, read_details(request, values))
 
-    def keep_origin(values: Mapping[str, str], request: RoomRequest) -> RoomRequest:
+    def keep_origin[RoomRequest: (ProgramRequest, Reserve)](
+        values: Mapping[str, str], request: RoomRequest
+    ) -> RoomRequest:
         """If the form repeats a denied row of a list, its request stays that row's."""
         if not values["repite"] or not _is_valid_count(values["repite"], follower.history.seq):
             return request

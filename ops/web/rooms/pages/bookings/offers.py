@@ -4,8 +4,6 @@
 /solicitudes/N/deshacer   takes the resulting booking back, so that the section needs a decision again
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import partial
 from uuid import uuid4

@@ -1,7 +1,5 @@
 """Internal: /solicitudes/N/pregunta, which takes the answer about a row that an import could not apply."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 from urllib.parse import parse_qsl

@@ -1,7 +1,5 @@
 """/solicitudes/N: accept or reject a proposal, or release a request's rooms."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from urllib.parse import quote, urlencode
 from uuid import uuid4

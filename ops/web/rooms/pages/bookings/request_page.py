@@ -1,7 +1,5 @@
 """/solicitudes/N and /reunion: a booking's page, with its next meeting or the one that the URL names."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator, Sequence
 from functools import partial

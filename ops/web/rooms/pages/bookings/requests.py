@@ -1,7 +1,5 @@
 """/solicitudes: the list of requests."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 from typing import Final, NamedTuple

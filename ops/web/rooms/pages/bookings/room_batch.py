@@ -1,7 +1,5 @@
 """/hoy/reservar: preview and book rooms for all the classes that lack one while one is free."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Internal: /mi-semana, a person's classes and requests by day, and their calendar file and feed."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Internal: a booking's page for its owner or instructor, who can withdraw a request and cancel future meetings."""
 
-from __future__ import annotations
-
 from calendar import FRIDAY
 from collections.abc import Sequence
 from datetime import date, timedelta

@@ -1,7 +1,5 @@
 """Internal: the sections that a previewed correction affects, and the rooms that a user may choose for them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 

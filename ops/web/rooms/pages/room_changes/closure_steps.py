@@ -1,7 +1,5 @@
 """Internal: /aulas/corregir/pasos/KEY previews a closure or a reopening across terms, and sends its steps."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple

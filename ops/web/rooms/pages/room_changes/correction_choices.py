@@ -1,7 +1,5 @@
 """Determine which rooms the correction form offers, and what it says about each."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple

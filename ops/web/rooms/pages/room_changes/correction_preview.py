@@ -3,8 +3,6 @@
 /registro/SEQ/deshacer and /solicitudes/N/aula need no form, and lead straight to such a preview.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import partial
 from urllib.parse import urlsplit

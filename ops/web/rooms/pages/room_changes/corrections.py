@@ -1,7 +1,5 @@
 """/aulas/corregir: the form that moves, swaps, closes and reopens rooms."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import date

@@ -1,7 +1,5 @@
 """Internal: the line under a section's name in a correction's form and preview."""
 
-from __future__ import annotations
-
 from ops.text.corrections import requirements_in_words
 from ops.text.translations import Translations
 from projections.rooms.domain.requirements import Requirements

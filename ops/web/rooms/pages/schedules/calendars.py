@@ -5,8 +5,6 @@
 /calendario/CODE.ics    a feed; it needs no session
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from datetime import date

@@ -1,7 +1,5 @@
 """One week of a room, course, instructor or some sections, with its real dates."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from datetime import date, timedelta

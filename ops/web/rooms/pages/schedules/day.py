@@ -1,7 +1,5 @@
 """The day grid: the rooms of each building against the hours of one date. /aulas serves it (see `schedules.rooms`)."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The calendar that the week of a room, a course or some sections offers to visitors and requesters."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 from hashlib import sha256

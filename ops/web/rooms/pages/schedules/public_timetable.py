@@ -3,8 +3,6 @@
 Everything that these pages need is under the same path, so that a proxy opens only that one.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Hashable, Sequence

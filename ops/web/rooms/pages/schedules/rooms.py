@@ -1,7 +1,5 @@
 """/aulas: the day grid (`schedules.day`) or the room map, whose panel shows who has a room, since when and why."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 from urllib.parse import urlencode

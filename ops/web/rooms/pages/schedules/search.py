@@ -1,7 +1,5 @@
 """The answer to the search in the header: classes, and the schedules of rooms, buildings, courses and instructors."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import lru_cache, partial
 from typing import Final, NamedTuple

@@ -1,7 +1,5 @@
 """/reparto: a term's room utilization, and the number of rooms per faculty."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from operator import itemgetter

@@ -4,8 +4,6 @@ without dates, and passes other requests to `schedules.dated_week`.
 /aulas/semana.xlsx and .csv serve a timetable as a download.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """/ejemplos: example lists of rooms and courses in the reader's language, which can be imported as they are."""
 
-from __future__ import annotations
-
 import csv
 from collections.abc import Mapping, Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """/periodos/archivos/KEY: download an imported file with each row's current room."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import PurePath
 from typing import Final

@@ -3,8 +3,6 @@
 Its form posts to the same address as the upload form, with the key of the stored file in place of the file.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final, NamedTuple
 

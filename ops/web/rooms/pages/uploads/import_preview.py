@@ -1,7 +1,5 @@
 """Lay out the results of an import for its page: problems and changes first, and the other rows folded away."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """/importaciones/ID/deshacer: preview and confirm the undo of an import."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Sequence

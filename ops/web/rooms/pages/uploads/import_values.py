@@ -1,7 +1,5 @@
 """Internal: lay out the table in which a user says what a file's columns and values mean, and read its form."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 

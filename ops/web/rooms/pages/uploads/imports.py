@@ -1,7 +1,5 @@
 """/pedir/lista: upload a file of requests or sections, preview the allocations, submit them and see the results."""
 
-from __future__ import annotations
-
 import threading
 from calendar import SATURDAY
 from collections.abc import Sequence

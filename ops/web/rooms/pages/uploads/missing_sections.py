@@ -3,8 +3,6 @@
 A department's list lacks the rest of its faculty, and those sections would hide the few that the department dropped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from ops.lists.requests import RequestImport

@@ -1,7 +1,5 @@
 """Internal: what an import's preview says and offers if the list has single dates outside its term."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from starlette.requests import Request

@@ -1,7 +1,5 @@
 """Internal: the buttons with which the user settles a preview's conflicts one by one."""
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 from starlette.exceptions import HTTPException

@@ -1,7 +1,5 @@
 """Internal: the preview's question about what a file's numbers of weeks count."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 

@@ -1,7 +1,5 @@
 """Many concurrent programs: each gets a result, concurrency is limited, and indefinite results are retried."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor

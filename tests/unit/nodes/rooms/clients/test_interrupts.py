@@ -1,7 +1,5 @@
 """A client is interrupted only while it waits, never while it opens or closes a connection."""
 
-from __future__ import annotations
-
 import signal
 import subprocess
 import sys

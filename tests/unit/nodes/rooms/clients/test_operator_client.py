@@ -1,7 +1,5 @@
 """The operator client returns the primary's answer to a room release or term closing, or reports an unknown outcome."""
 
-from __future__ import annotations
-
 import socket as tcp
 import threading
 from collections.abc import Iterator

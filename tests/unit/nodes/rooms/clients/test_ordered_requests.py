@@ -1,7 +1,5 @@
 """Requests are sent in order on one connection, within a concurrency limit, and retries precede new requests."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The program client: adaptive timeouts, random requests, and retries when the faculty does not answer (A3)."""
 
-from __future__ import annotations
-
 import socket as tcp
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """Which requests of an import may be sent concurrently."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 from uuid import uuid4
 

@@ -1,7 +1,5 @@
 """The load stops at a refusal that retrying cannot change."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """A faculty's listener for programs, on real sockets and without servers."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,9 +1,6 @@
 """A faculty's core without I/O, whose clock and servers the test controls."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
-from typing import TypeVar
 
 from es.replication.clock_reading import ClockReading
 from nodes.replication.heartbeat_format import ServerHeartbeat
@@ -17,7 +14,6 @@ MS = 1_000
 RETRY_MS, ANSWER_MS, SILENCE_MS = 1_000, 10_000, 400
 ENDPOINTS = {"a": "tcp://127.0.0.1:5555", "b": "tcp://127.0.0.1:5565"}
 REQUEST = ProgramRequest("Sistemas", 7, 2, None, "t1")
-E = TypeVar("E")
 
 
 class Faculty:
@@ -78,5 +74,5 @@ class Faculty:
         return effects
 
 
-def only(effects: list[Effect], kind: type[E]) -> list[E]:
+def only[E](effects: list[Effect], kind: type[E]) -> list[E]:
     return [effect for effect in effects if isinstance(effect, kind)]

@@ -1,7 +1,5 @@
 """A faculty's logic without I/O: which server it follows, how it retries, and how it answers programs."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 

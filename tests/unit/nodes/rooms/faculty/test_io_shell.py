@@ -1,7 +1,5 @@
 """A faculty with each messaging pattern, over real sockets, against scripted servers in this process."""
 
-from __future__ import annotations
-
 import json
 import socket as tcp
 from collections import Counter

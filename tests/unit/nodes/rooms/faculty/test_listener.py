@@ -1,7 +1,5 @@
 """A faculty's listener for programs, on real sockets, when a key is revoked during a request."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The Prometheus metrics of a faculty."""
 
-from __future__ import annotations
-
 from prometheus_client import CollectorRegistry, generate_latest
 
 from es.replication.clock_reading import ClockReading

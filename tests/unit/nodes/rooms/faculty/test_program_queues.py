@@ -1,7 +1,5 @@
 """How a faculty queues the requests of a flooding program, without sockets."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable
 from itertools import count

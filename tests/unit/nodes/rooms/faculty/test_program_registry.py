@@ -1,7 +1,5 @@
 """Requirement A21: a program keeps its id, even across restarts."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import shutil

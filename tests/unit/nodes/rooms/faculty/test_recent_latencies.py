@@ -1,7 +1,5 @@
 """The latencies that a faculty reports in its status."""
 
-from __future__ import annotations
-
 from nodes.rooms.faculty.recent_latencies import RecentLatencies
 
 SECOND_US = 1_000_000

@@ -1,7 +1,5 @@
 """A faculty's outgoing messages wait while a connection is full, in both patterns, without sockets."""
 
-from __future__ import annotations
-
 from nodes.rooms import wire
 from nodes.rooms.faculty.server_connections import PerRequestConnections, PersistentConnections
 from projections.rooms.commands import Answer, Reserve

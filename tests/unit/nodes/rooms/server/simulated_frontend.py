@@ -1,7 +1,5 @@
 """The production frontend core on a simulated server, without sockets."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """How the broker schedules jobs on workers, which are plain sockets here rather than processes."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from collections.abc import Iterator

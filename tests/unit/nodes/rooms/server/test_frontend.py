@@ -1,7 +1,5 @@
 """A server's request listener on real sockets, in front of a simulated replica."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 from typing import cast

@@ -1,7 +1,5 @@
 """The pure core of a server's frontend, which turns payloads into commands and results into payloads."""
 
-from __future__ import annotations
-
 import pytest
 from prometheus_client import CollectorRegistry
 

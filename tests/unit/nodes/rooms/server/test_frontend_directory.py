@@ -1,7 +1,5 @@
 """Who may change the directory or act for a person, from the message on the wire to the reply."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """The rooms server answers FAILED when its state machine has a bug, and survives a bug in its frontend."""
 
-from __future__ import annotations
-
 import pytest
 
 from es.replication.effects import ApplicationFailed

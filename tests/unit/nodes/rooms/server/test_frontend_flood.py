@@ -1,7 +1,5 @@
 """The frontend core under a flood of requests, without sockets."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import pytest

@@ -1,7 +1,5 @@
 """Operator requests at a server's frontend: permissions, results and metrics."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The role that the server gives a command, from the message on the wire to the reply."""
 
-from __future__ import annotations
-
 import pytest
 
 from es.codec import GENESIS_HASH, LogEntry, encode_batch

@@ -1,7 +1,5 @@
 """The messages that set term dates (FEC) and make dated corrections (COR), and term dates in the configuration."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

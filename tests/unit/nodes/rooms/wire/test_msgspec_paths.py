@@ -84,7 +84,7 @@ def outcome_of(read, *arguments):
         message = read(*arguments)
     except FieldError as error:
         return error.args
-    except (msgspec.ValidationError, ValueError, KeyError):
+    except msgspec.ValidationError, ValueError, KeyError:
         return None
     return repr(message)
 

@@ -1,7 +1,5 @@
 """The wire schema, message by message (docs/internals/server-protocol.md)."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

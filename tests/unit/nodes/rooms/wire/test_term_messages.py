@@ -1,7 +1,5 @@
 """Wire encoding of the messages that open and correct a term (ABR, CAM) and of their reply (HEC)."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

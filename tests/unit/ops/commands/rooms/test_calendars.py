@@ -1,7 +1,5 @@
 """Calendar files in both formats, the time zone rule, and the commands for feeds."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import tomllib

@@ -1,7 +1,5 @@
 """Options and refusals of commands that the random histories in `tests/laws` do not check."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 from unittest.mock import patch

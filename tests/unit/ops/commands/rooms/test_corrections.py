@@ -1,7 +1,5 @@
 """The corrections that commands and pages build, and how their effects are described."""
 
-from __future__ import annotations
-
 import random
 from datetime import date, timedelta
 

@@ -1,7 +1,5 @@
 """Calendars of part-term courses, listed dates, changes from today and released sections."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

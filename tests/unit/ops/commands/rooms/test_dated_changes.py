@@ -1,7 +1,5 @@
 """Changes in a running term affect the requested meetings, and the preview and the answer list those meetings."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

@@ -1,7 +1,5 @@
 """Commands and pages show the dates of room assignments, closures, amendments and one-off meetings."""
 
-from __future__ import annotations
-
 from collections import Counter
 from datetime import date
 from types import SimpleNamespace

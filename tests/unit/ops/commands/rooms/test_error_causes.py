@@ -1,7 +1,5 @@
 """Commands print each cause once, and refuse an unknown faculty in one line."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

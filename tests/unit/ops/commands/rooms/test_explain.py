@@ -1,7 +1,5 @@
 """`aulario explain` for transactions, rooms and programs."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`import --move` seats classes that are over capacity. The classrooms are Small (30), Medium (50) and Large (90)."""
 
-from __future__ import annotations
-
 import re
 from datetime import date
 from pathlib import Path

@@ -1,7 +1,5 @@
 """An import that would exceed a limit is refused before anything is sent."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Undoing an import: its plan, the reinstatement of released bookings, and what the history says afterwards."""
 
-from __future__ import annotations
-
 from datetime import date, datetime
 from functools import partial
 

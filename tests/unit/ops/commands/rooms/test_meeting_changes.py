@@ -1,7 +1,5 @@
 """Cancel, move and reschedule meetings as a meeting's panel does: preview, apply and undo."""
 
-from __future__ import annotations
-
 import pytest
 
 from projections.rooms.domain.meeting_times import parse_week_ranges

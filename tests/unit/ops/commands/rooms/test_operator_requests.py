@@ -1,7 +1,5 @@
 """`aulario release`, `term` and `allocations` against a stopped cluster."""
 
-from __future__ import annotations
-
 import csv
 import re
 import shlex

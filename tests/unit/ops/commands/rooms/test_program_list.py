@@ -1,7 +1,5 @@
 """`aulario program list`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from es.log.base import LogWrite

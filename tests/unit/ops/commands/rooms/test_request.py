@@ -1,7 +1,5 @@
 """`aulario request`: result formatting, argument validation, and output without a reply."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

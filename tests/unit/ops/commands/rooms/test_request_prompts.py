@@ -1,7 +1,5 @@
 """Terminal prompts after a probable typo or duplicate, and the resulting request."""
 
-from __future__ import annotations
-
 import io
 import sys
 

@@ -1,7 +1,5 @@
 """Lists that divide and combine their sections. The classrooms are Small (30 seats), Medium (50) and Large (90)."""
 
-from __future__ import annotations
-
 from contextlib import contextmanager
 from datetime import date
 from pathlib import Path

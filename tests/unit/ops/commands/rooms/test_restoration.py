@@ -1,7 +1,5 @@
 """Restore the meetings that were cancelled with all later ones, together or one by one."""
 
-from __future__ import annotations
-
 import pytest
 
 from ops.services.bookings.booking_editor import BookingEditor

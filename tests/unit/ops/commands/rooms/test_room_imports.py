@@ -1,7 +1,5 @@
 """Commands that read lists of rooms."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

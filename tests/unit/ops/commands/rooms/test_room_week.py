@@ -1,7 +1,5 @@
 """`aulario room week` with its calendar files, and `aulario room use`."""
 
-from __future__ import annotations
-
 import subprocess
 from datetime import date, datetime, timedelta
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Commands describe a running term from today on, keep its past, and see the terms that share its rooms."""
 
-from __future__ import annotations
-
 import csv
 from datetime import date
 from io import StringIO

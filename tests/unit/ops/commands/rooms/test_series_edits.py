@@ -1,7 +1,5 @@
 """A later change keeps a series' exceptions, and its answer says what became of them."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

@@ -1,7 +1,5 @@
 """`--spread` in requests and lists. The classrooms are Small (30 seats), Medium (50, with PCs) and Large (90)."""
 
-from __future__ import annotations
-
 import csv
 import re
 import shlex

@@ -1,7 +1,5 @@
 """The commands that read a log, in a terminal of 100 columns."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from contextlib import closing

@@ -1,7 +1,5 @@
 """`aulario today` on a stored log."""
 
-from __future__ import annotations
-
 import csv
 
 import pytest

@@ -1,7 +1,5 @@
 """Writing a copy of an import file that includes the room assigned to each row."""
 
-from __future__ import annotations
-
 import csv
 from functools import partial
 from io import BytesIO, StringIO

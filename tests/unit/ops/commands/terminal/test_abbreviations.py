@@ -1,7 +1,5 @@
 """Abbreviated transaction ids."""
 
-from __future__ import annotations
-
 import pytest
 
 from ops.commands.terminal.abbreviations import abbreviate_ids, expand_abbreviated_id

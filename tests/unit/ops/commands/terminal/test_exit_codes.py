@@ -1,7 +1,5 @@
 """Each error ends a command with one line and its exit code."""
 
-from __future__ import annotations
-
 import errno
 import os
 import subprocess

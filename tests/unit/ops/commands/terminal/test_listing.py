@@ -1,7 +1,5 @@
 """Tables that fit a terminal and keep their columns aligned."""
 
-from __future__ import annotations
-
 import random
 import re
 

@@ -1,7 +1,5 @@
 """Printed retry commands parse back to the original request, whatever its values contain."""
 
-from __future__ import annotations
-
 import shlex
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Output on terminals of several widths, in pipes and on closed streams."""
 
-from __future__ import annotations
-
 import csv
 import json
 import re

@@ -1,7 +1,5 @@
 """If stdout cannot be written, a command reports that once on stderr and in its exit status."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import pty

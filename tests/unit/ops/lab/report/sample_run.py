@@ -1,7 +1,5 @@
 """A synthetic benchmark run with simple durations: two loads of two rounds, a failover and some acceptance cases."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 from uuid import UUID

@@ -1,7 +1,5 @@
 """Aggregating request latencies by load, program and processing stage."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from ops.lab.report.aggregation import build_report_data

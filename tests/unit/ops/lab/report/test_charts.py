@@ -1,7 +1,5 @@
 """Chart geometry, including charts with little or no data."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """The report page is self-contained, well-formed HTML that matches the tables, in both languages."""
 
-from __future__ import annotations
-
 import re
 from html.parser import HTMLParser
 from pathlib import Path

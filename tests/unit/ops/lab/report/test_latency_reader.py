@@ -1,7 +1,5 @@
 """Which log a latency report reads, and how it judges acceptance case CP7."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 from types import SimpleNamespace

@@ -1,7 +1,5 @@
 """The recovery time runs from the kill to the first result of the other server."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """CPU and memory sampling, its bounded size, and its grouping for charts."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Run files round-trip, invalid run files are refused, and output files have the expected columns."""
 
-from __future__ import annotations
-
 import csv
 import json
 from dataclasses import replace

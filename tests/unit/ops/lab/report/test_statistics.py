@@ -1,7 +1,5 @@
 """Percentiles are exact, by the definition of the nearest rank."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 import pytest

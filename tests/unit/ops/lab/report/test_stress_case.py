@@ -1,7 +1,5 @@
 """The stress test (acceptance case CP9) passes with documented losses, but not with others or an unstable cluster."""
 
-from __future__ import annotations
-
 from dataclasses import asdict
 
 import pytest

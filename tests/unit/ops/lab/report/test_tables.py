@@ -1,7 +1,5 @@
 """The report's performance table (Table 3), acceptance verdicts and conclusions."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

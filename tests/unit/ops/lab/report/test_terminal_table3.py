@@ -1,7 +1,5 @@
 """The report's performance table (Table 3) fits the terminal and keeps every label and figure."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter

@@ -1,7 +1,5 @@
 """The report's languages have the same keys and placeholders, and no unused texts."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from string import Formatter

@@ -1,7 +1,5 @@
 """Chat pages without a browser: sign-in, and the rooms shown to a group."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import AsyncIterator

@@ -1,7 +1,5 @@
 """The limit on open chat pages."""
 
-from __future__ import annotations
-
 import pytest
 
 from nodes.keys.principals import Principal

@@ -1,7 +1,5 @@
 """The schedule above a program's chat, and the announcements of room changes."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The schedule above a program's chat includes its bookings in a year, and names a published term."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

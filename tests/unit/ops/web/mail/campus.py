@@ -1,7 +1,5 @@
 """A term that is open to everyone, and the mail about it."""
 
-from __future__ import annotations
-
 from nodes.config.mail import MailConfig
 from ops.web.mail.messages import draft_messages
 from projections.rooms.commands import (

@@ -1,7 +1,5 @@
 """The mail to instructors, and to the staff of a faculty without a mailbox."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date
 

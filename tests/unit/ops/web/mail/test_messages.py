@@ -1,7 +1,5 @@
 """The recipients and contents of the messages about a range of events."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from email import message_from_bytes, policy
 

@@ -1,7 +1,5 @@
 """The mail and the feeds after an import divides or combines classes."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`aulario mail test` against a real SMTP server, and the errors that name a wrong setting."""
 
-from __future__ import annotations
-
 import ssl
 
 import pytest

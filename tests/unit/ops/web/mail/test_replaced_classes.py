@@ -1,7 +1,5 @@
 """The mail about classes that share a name, or whose bookings replace each other."""
 
-from __future__ import annotations
-
 from datetime import date
 
 from ops.services.bookings.attempts import Attempt

@@ -1,7 +1,5 @@
 """What the booking form and a booking's page show. `tests/web/test_booking.py` submits them."""
 
-from __future__ import annotations
-
 import re
 from html import unescape
 

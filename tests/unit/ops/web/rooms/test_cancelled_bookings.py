@@ -1,7 +1,5 @@
 """Every view reports a booking whose meetings were all cancelled as released, until that is undone."""
 
-from __future__ import annotations
-
 import pytest
 
 from ops.services.listings import AllocationFilter

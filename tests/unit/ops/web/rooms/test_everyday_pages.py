@@ -1,7 +1,5 @@
 """The wording and links of the start page, the list of requests and a request's page."""
 
-from __future__ import annotations
-
 import re
 from html import unescape
 

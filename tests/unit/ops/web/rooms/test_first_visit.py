@@ -1,7 +1,5 @@
 """A new cluster's pages: the first steps, their example files, and booking in a term without dates."""
 
-from __future__ import annotations
-
 import re
 from html import unescape
 from urllib.parse import parse_qs, urlsplit

@@ -1,7 +1,5 @@
 """A refusal carries an error code and parameters, so that the web page can translate its message."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The log page's filters by room, meeting date, recording date and faculty."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

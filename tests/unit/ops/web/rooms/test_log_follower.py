@@ -1,7 +1,5 @@
 """The log follower reads committed events from every local log, and survives damaged logs and killed readers."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

@@ -1,7 +1,5 @@
 """The web process verifies the local logs as `aulario log verify` does."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 from pathlib import Path

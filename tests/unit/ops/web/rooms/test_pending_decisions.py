@@ -1,7 +1,5 @@
 """The pending decisions that the start page lists for each role, and the reuse of overviews between viewers."""
 
-from __future__ import annotations
-
 import pytest
 
 from nodes.config.cluster import single_host_config

@@ -1,7 +1,5 @@
 """Every history names the person or token behind an event, and can be filtered by that name."""
 
-from __future__ import annotations
-
 import json
 import re
 

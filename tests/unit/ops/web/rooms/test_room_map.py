@@ -1,7 +1,5 @@
 """Which term the web pages show by default."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The day grid and the week with real dates."""
 
-from __future__ import annotations
-
 import re
 from datetime import date, timedelta
 from html import unescape

@@ -1,7 +1,5 @@
 """The latency and failovers on the system page. tests/observability compares them with a real client's measurements."""
 
-from __future__ import annotations
-
 import re
 from contextlib import closing
 from functools import partial

@@ -1,7 +1,5 @@
 """The layout of a room's week grid, and meeting times as text."""
 
-from __future__ import annotations
-
 import pytest
 
 from ops.lists.times.time_parser import MeetingTimeParser

@@ -1,7 +1,5 @@
 """The form on a booking's page that asks about another room."""
 
-from __future__ import annotations
-
 from projections.rooms.history.store import RequestHistory
 from tests.unit.ops.web.dated_site import Site
 from tests.unit.ops.web.dated_site import set_clock as set_clock
