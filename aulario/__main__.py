@@ -19,7 +19,7 @@ def main() -> None:
     os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [home(), os.environ.get("PYTHONPATH")]))
     os.environ["PYTHONSAFEPATH"] = "1"  # otherwise the current directory would take precedence
 
-    from ops.__main__ import main as run
+    from ops.__main__ import main as run  # only now can it find the right `ops`
 
     run()
 

@@ -3,13 +3,13 @@
 import gc
 import sys
 
+lazy from ops import cli
+
 
 def main() -> None:
     """Import and run the command-line interface (`ops.cli`), then exit."""
     gc.disable()  # re-enabled by ops.commands.terminal.lazy_group once the subcommand is imported
     try:
-        from ops import cli
-
         cli.main()
     except KeyboardInterrupt:
         sys.exit(130)  # ops.commands.terminal.exit_codes.INTERRUPTED, which may not be imported yet

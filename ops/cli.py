@@ -15,6 +15,7 @@ from ops.commands.terminal.help_text import put_examples_first
 from ops.commands.terminal.lazy_group import LazyGroup
 from ops.commands.terminal.streams import install_safe_streams
 from ops.errors import USAGE, OperationError
+lazy from nodes.process.version import describe_version, version
 
 
 class _LazyCommand(NamedTuple):
@@ -144,8 +145,6 @@ class _RootCommandGroup(LazyGroup):
 
 def _print_version(context: click.Context, _: click.Parameter, is_requested: bool) -> None:
     if is_requested:
-        from nodes.process.version import describe_version, version
-
         click.echo(f"aulario {describe_version(version())}")
         context.exit()
 

@@ -24,6 +24,10 @@ from pathlib import Path
 from uuid import uuid4
 
 from tests import fork_client
+lazy from ops.cli import VERBS
+lazy from ops.cluster.forked_process import run_cli_in_forked_child
+lazy from ops.web.server import HERE, WebApp, compile_templates
+lazy from tests.links.network import enter
 
 REPOSITORY = Path(__file__).parents[1]
 PRELOADED_MODULES = (
@@ -82,8 +86,6 @@ def command_prefix(checkout: Path = REPOSITORY) -> list[str]:
 def serve(listener: socket.socket) -> None:
     """Handle each connection in a child process, until standard input is closed."""
     gc.disable()
-    from ops.cli import VERBS
-
     for module in (*(verb.place.partition(":")[0] for verb in VERBS.values()), *PRELOADED_MODULES):
         import_module(module)
     gc.freeze()
@@ -112,8 +114,6 @@ def serve(listener: socket.socket) -> None:
 @cache
 def preload_templates() -> None:
     """Compile the pages once. In a cluster of several machines, each web interface would do that as it starts."""
-    from ops.web.server import HERE, WebApp, compile_templates
-
     compile_templates([WebApp(name, HERE / name, routes=()) for name in ("rooms", "api")])
 
 
@@ -127,8 +127,6 @@ def is_on_another_machine(pid: int) -> bool:
 
 def enter_network_of(pid: int) -> None:
     if is_on_another_machine(pid):
-        from tests.links.network import enter
-
         enter(network_of(pid))
 
 
@@ -154,8 +152,6 @@ def supervise_command(connection: socket.socket) -> None:
 
 
 def run_command(arguments: list[str], environ: dict[str, str], cwd: str, streams: list[int]) -> None:
-    from ops.cluster.forked_process import run_cli_in_forked_child
-
     os.setpgid(0, 0)
     for number, descriptor in enumerate(streams):
         os.dup2(descriptor, number)

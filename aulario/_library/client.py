@@ -14,6 +14,9 @@ from uuid import uuid4
 from aulario._library.errors import Error, InvalidArgument, Refused, UnknownOutcome
 from aulario._library.pool import ChannelPool
 from aulario._library.results import Booking, Event, ImportResult, Meeting, Question, Receipt, Result, Settlement
+lazy from aulario._library.addresses import Addresses
+lazy from aulario._library.process import WorkerProcess
+lazy from aulario._library.remote import HttpChannel, fetch_time_zone
 
 FILE_MB_MAX: Final = 100
 """A copy of the limit in `ops.lists.files.tables`. The caller may have its own `ops`, so it cannot be imported."""
@@ -295,9 +298,6 @@ def connect(
     _check_timeout(timeout)
     urls = [path] if isinstance(path, str) and ("://" in path or token is not None) else path
     if isinstance(urls, list | tuple):
-        from aulario._library.addresses import Addresses  # httpx2 is slow to import
-        from aulario._library.remote import HttpChannel, fetch_time_zone
-
         if operator is not None:
             raise InvalidArgument("operator: applies only to a directory; over HTTP, the token has the roles")
         addresses = Addresses(urls, token, ca, proxy, allow_http)
@@ -338,6 +338,4 @@ def _start_worker(path: object, timeout: float | None, *options: str) -> Channel
         raise InvalidArgument(f"path: expected a path, got {type(path).__name__}")
     if sys.platform != "linux":
         raise InvalidArgument("path: a directory needs Linux; connect to the URL of a web interface instead")
-    from aulario._library.process import WorkerProcess
-
     return ChannelPool(partial(WorkerProcess, os.path.abspath(os.path.expanduser(path)), *options), timeout)

@@ -26,6 +26,8 @@ from ops.services.client_calls.arguments import argument_of_field, parse_argumen
 from ops.services.client_calls.changes import CallFailed
 from ops.services.errors import Forbidden, InvalidInput
 from ops.services.imports.errors import ImportRefused
+lazy from aulario._library import settling
+lazy from aulario._library.importing import import_sections
 
 
 def main(path: str, operator: str | None = None) -> None:
@@ -52,12 +54,8 @@ def _answer_calls(path: str, operator: str | None, replies: BinaryIO) -> None:
 def _call(target: Reader, name: str, encoded_arguments: Mapping[str, str]) -> object:
     """Call a method whose parameter `call` is a structure of the arguments."""
     if name == "import_sections":
-        from aulario._library.importing import import_sections  # it doubles the time to start
-
         method: Callable[..., object] = import_sections
     elif name in ("questions", "settle"):
-        from aulario._library import settling  # slow to import
-
         method = getattr(settling, name)
     else:
         method = getattr(type(target), name)

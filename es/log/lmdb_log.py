@@ -30,6 +30,7 @@ from errno import EACCES, EPERM
 from hashlib import sha256
 from itertools import chain
 from pathlib import Path
+lazy import shutil
 
 import lmdb
 import lmdb.verify
@@ -512,8 +513,6 @@ def move_log(source: Path, target: Path) -> None:
 
 
 def _create_empty_log(path: Path, identity: NodeIdentity) -> None:
-    import shutil  # slow to import, and readers do not need it
-
     if has_log(path):
         raise LogError(f"there is a log in {path} already")
     staging_directory = path / "building"

@@ -22,6 +22,7 @@ from es.errors import EsError
 from es.exception_summary import summarize_exception
 from es.log.base import EventLog
 from es.safe_msgpack import unpack_single_value
+lazy from es.log.signature import is_signature_of, signature_of
 
 FORMAT = 1
 _DOMAIN = b"es snapshot\0"
@@ -154,8 +155,6 @@ def encode_snapshot(snapshot: Snapshot, layout: str, seed: bytes | None) -> byte
     header = msgpack.packb((FORMAT, layout, snapshot.seq, snapshot.hash, sha256(snapshot.body).digest()))
     signature = b""
     if seed is not None:
-        from es.log.signature import signature_of  # imported late: commands that only read do not need it
-
         signature = signature_of(header, _DOMAIN, seed)
     encoded_bytes: bytes = msgpack.packb((header, signature, snapshot.body))
     return encoded_bytes
@@ -174,11 +173,8 @@ def decode(encoded: bytes, layout: str, public_keys: Collection[bytes]) -> Snaps
         is_intact = False
     if not is_intact:
         raise SnapshotUnusable("the snapshot is damaged")
-    if public_keys:
-        from es.log.signature import is_signature_of
-
-        if not is_signature_of(signature, header, _DOMAIN, public_keys):
-            raise SnapshotUnusable("the snapshot is not signed by any of this server's allowed keys")
+    if public_keys and not is_signature_of(signature, header, _DOMAIN, public_keys):
+        raise SnapshotUnusable("the snapshot is not signed by any of this server's allowed keys")
     if (format_version, stored_layout) != (FORMAT, layout):
         raise SnapshotUnusable(f"the snapshot has format {stored_layout!r}, but this version uses {layout!r}")
     return Snapshot(seq, hash_, body)

@@ -11,6 +11,7 @@ from datetime import date
 from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
+lazy from difflib import get_close_matches
 
 from es.limits import NAME_CHARS_MAX
 from es.name_validation import ID_MAX, TEXT_CHARS_MAX, find_name_error, is_filename_safe, normalize_nfc
@@ -629,8 +630,6 @@ TOP: Mapping[str, ConfigKey | None] = {
 
 
 def spelling_hint(key: str, known_keys: Iterable[str]) -> str:
-    from difflib import get_close_matches
-
     closest_names = get_close_matches(key, list(known_keys), n=1, cutoff=0.5)
     return f"; did you mean {closest_names[0]}?" if closest_names else f"; valid names are {', '.join(known_keys)}"
 

@@ -25,6 +25,9 @@ from shlex import quote
 from stat import S_IWOTH
 from typing import Final, NamedTuple
 
+lazy import zmq
+lazy from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+
 from es.atomic_files import remove_file
 from nodes.keys.file_permissions import ALLOWED, check_not_writable_by_others
 from nodes.keys.key_file import (
@@ -112,8 +115,6 @@ def _fingerprint_of_encoded(curve: bytes) -> str:
 
 def new_keys(principal: Principal, created: str) -> SecretKeys:
     """Generate keys without storing them. `created` is in CREATED_FORMAT."""
-    import zmq  # imported lazily: reading keys does not need it
-
     public, secret = zmq.curve_keypair()
     seed = SecretBytes(secrets.token_bytes(ED25519_BYTES)) if principal.kind == SIGNING_KIND else None
     return SecretKeys(principal, public, SecretBytes(secret), seed, created)
@@ -224,8 +225,6 @@ def parse_principal_field(path: Path, fields: Mapping[str, str], kinds: Kinds | 
 
 
 def _signing_public_key(seed: bytes) -> bytes:
-    from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey  # lazy: only for server keys
-
     return Ed25519PrivateKey.from_private_bytes(seed).public_key().public_bytes_raw()
 
 

@@ -10,6 +10,7 @@ import time
 from collections.abc import Iterable
 from threading import Event, Lock, Thread
 from typing import Final
+lazy import socket
 
 REFRESH_S: Final = 2.0
 """A name is looked up again when it is needed and its last look-up ended longer ago than this."""
@@ -44,8 +45,6 @@ class _HostName:
             signal.pthread_sigmask(signal.SIG_SETMASK, previous_mask)
 
     def _look_up(self) -> None:
-        import socket  # slow to import, and most clusters use only addresses
-
         try:
             # The sockets use only IPv4.
             self.address = str(socket.getaddrinfo(self._name.encode(), 0, socket.AF_INET, socket.SOCK_STREAM)[0][4][0])

@@ -5,10 +5,10 @@ import time
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import asdict, dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
-if TYPE_CHECKING:
-    from prometheus_client.metrics_core import Metric
+lazy from prometheus_client.core import GaugeMetricFamily
+lazy from prometheus_client.metrics_core import Metric
 
 BACKUP_STATUS_FILE: Final = "backup-status.json"
 """`aulario backup` leaves this file in each local server's directory, and the server reports it."""
@@ -61,8 +61,6 @@ class JobMetrics:
         self._jobs = jobs
 
     def collect(self) -> Iterator[Metric]:
-        from prometheus_client.core import GaugeMetricFamily  # slow to import, and commands do not need it
-
         jobs = self._jobs()
         for metric, field, description in (
             ("rsm_job_failing", "failing", "1 while a background job needs attention."),

@@ -14,6 +14,8 @@ from io import BufferedWriter, FileIO, TextIOWrapper
 from pathlib import Path
 from typing import Any, TextIO
 
+lazy import structlog
+
 from nodes.process.service import is_journal, with_priority
 
 READING = "reading the log"
@@ -46,7 +48,7 @@ def configure(*, level: str = "info", log_file: Path | None = None, as_text: boo
     if log_file is not None:
         stream = TextIOWrapper(BufferedWriter(_LogFile(log_file, "a")), "utf-8", line_buffering=True)
     is_terminal = log_file is None and stream.isatty()
-    structlog = _import_structlog(is_terminal)
+    _preload_structlog(is_terminal)
     renderer: Any = (
         structlog.dev.ConsoleRenderer(colors="NO_COLOR" not in os.environ, timestamp_key="ts")
         if is_terminal
@@ -92,17 +94,17 @@ def _render_text(_logger: Any, _method: str, line: dict[str, Any]) -> str:
     return f"{text}\n{line.get('exception', '')}".rstrip()
 
 
-def _import_structlog(is_terminal: bool) -> Any:
-    """Import structlog, preventing it from importing rich unless the output is for a terminal.
+def _preload_structlog(is_terminal: bool) -> None:
+    """Import structlog without rich, unless the output is for a terminal.
 
     structlog needs rich only for terminal tracebacks, and rich takes 5 MB and more import time than structlog itself.
     """
     if is_terminal or "rich" in sys.modules:
-        return import_module("structlog")
+        return
     absent: dict[str, Any] = {"rich": None}
     sys.modules.update(absent)
     try:
-        return import_module("structlog")
+        import_module("structlog")
     finally:
         del sys.modules["rich"]
 
@@ -138,8 +140,6 @@ def logger() -> Any:
     if _deferred is not None:
         bound, _deferred = _deferred, None
         configure(**bound)
-    import structlog
-
     if not structlog.is_configured():  # a command, whose standard output may be parsed
         return structlog.wrap_logger(structlog.PrintLogger(sys.stderr))
     return structlog.get_logger()

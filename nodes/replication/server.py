@@ -11,7 +11,7 @@ effects that it returns. The application (nodes.replication.application) defines
 import signal
 from collections.abc import Iterable, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from es.errors import Halted
 from es.log.base import EventLog
@@ -67,9 +67,8 @@ from nodes.transport.authenticator import Authenticator
 from nodes.transport.connection_limits import connection_limits
 from nodes.transport.curve import security_of
 from nodes.transport.reopen_on_key_change import reopen
-
-if TYPE_CHECKING:
-    from nodes.jetstream.replica_link import JetStreamLink
+lazy from es.external_log.replica import ExternalLogReplica
+lazy from nodes.jetstream.replica_link import JetStreamLink
 
 DOORS: Final = (
     authorization.REQUESTS,
@@ -120,9 +119,6 @@ class Server:
                 self.replica.on_peer_connected,
             )
         else:
-            from es.external_log.replica import ExternalLogReplica
-            from nodes.jetstream.replica_link import JetStreamLink
-
             replica = ExternalLogReplica(
                 *replica_args, rank=config.primary_rank(server_config), copies=1
             )  # the link sets the true count

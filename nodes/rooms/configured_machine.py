@@ -1,23 +1,18 @@
 """Build the state machine from a cluster's configuration."""
 
 from functools import partial
-from typing import TYPE_CHECKING
 from zoneinfo import ZoneInfo
 
 from nodes.config.cluster import ClusterConfig, ConfigError
 from nodes.config.today import current_time
-from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
-
-if TYPE_CHECKING:
-    from projections.rooms.machine import RoomsMachine
 from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
+lazy from projections.rooms.domain.moment import date_of
+lazy from projections.rooms.machine import RoomsMachine
 
 
 def create_machine(config: ClusterConfig, catalog: Catalog) -> RoomsMachine:
     """Return an empty state machine whose new terms start with `catalog`. Raises ConfigError."""
-    from projections.rooms.domain.moment import date_of
-    from projections.rooms.machine import RoomsMachine
-
     zone = None if config.time_zone is None else ZoneInfo(config.time_zone)
     current_time(zone)  # report an invalid AULARIO_NOW at startup, not in the middle of a decision
     local_time = partial(current_time, zone)  # not a lambda: the machine is pickled for the snapshot process

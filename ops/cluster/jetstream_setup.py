@@ -10,7 +10,10 @@ import time
 from collections.abc import Iterable
 from itertools import islice
 from pathlib import Path
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
+
+lazy from nats.errors import Error as NatsError
+lazy from nats.js.errors import NotFoundError
 
 from es.codec import GENESIS_HASH, Batch, BatchBuilder
 from es.log.signed_checkpoint import Checkpoint, find_contradiction
@@ -33,9 +36,7 @@ from ops.log.reader import (
 )
 from ops.log.subprocess_reader import call_in_child_process
 from ops.text.formatting import format_count
-
-if TYPE_CHECKING:
-    from nodes.jetstream.stream import LogStream
+lazy from nodes.jetstream.stream import LogStream
 
 PROGRAM: Final = "nats-server"
 OLDEST: Final = (2, 12, 3)
@@ -170,11 +171,6 @@ async def _open_stream(engine: JetStreamConfig) -> tuple[LogStream, int]:
 
     Raise `OperationError` with the last NATS error on failure.
     """
-    from nats.errors import Error as NatsError
-    from nats.js.errors import NotFoundError
-
-    from nodes.jetstream.stream import LogStream
-
     errors = ["no connection"]
 
     async def on_error(error: Exception) -> None:

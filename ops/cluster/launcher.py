@@ -52,6 +52,8 @@ from ops.config.directory import (
 from ops.config.machines import ClusterMachine, machine_of_directory
 from ops.config.settings_watcher import record_baseline
 from ops.errors import INTEGRITY, REFUSED, UNREACHABLE, USAGE, ErrorKind, OperationError
+lazy from nodes.keys.allow_list import AllowList
+lazy from ops.cluster.jetstream_setup import SERVE, copy_log_to_stream, why_nats_unreachable
 
 FACULTIES = "faculties"
 """The name of the first process that serves several faculties. Further ones add their first id: `faculties-11`."""
@@ -122,8 +124,6 @@ def running_cluster(
             return
         failed_processes = _FailedProcesses(supervisor, config, commands, whole=whole)
         if config.engine is not None and uses_local_nats_engine(config):
-            from ops.cluster.jetstream_setup import SERVE, copy_log_to_stream, why_nats_unreachable
-
             supervisor.start_auxiliary(SERVE, _launch_arguments(config, SERVE, directory, surroundings(SERVE)))
             supervisor.await_ready(lambda: why_nats_unreachable(config), READY_WITHIN_S)
             copy_log_to_stream(config, config.engine)
@@ -307,8 +307,6 @@ def group_faculties_into_processes(
 
 def _check_keys(config: ClusterConfig, directory: Path) -> None:
     """Raise `OperationError` if a process has no allowed key, since the cluster would never become ready."""
-    from nodes.keys.allow_list import AllowList
-
     if config.security != CURVE:
         return
     allow_list = AllowList(config.keys)

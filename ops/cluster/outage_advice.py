@@ -1,14 +1,12 @@
 """Internal: the next steps after a command could not reach the primary or a faculty."""
 
 from ops.config.cluster_options import ClusterOptions
+lazy from ops.cluster.diagnosis.live_status import observe_cluster
+lazy from ops.cluster.diagnosis.verdict import DOWN, diagnose
 
 
 def describe_outage(cluster: ClusterOptions) -> list[str]:
     """Return why the cluster cannot commit, as `aulario status` would, or nothing if it is not known to be down."""
-    # Slow to import, and a successful command does not need them.
-    from ops.cluster.diagnosis.live_status import observe_cluster
-    from ops.cluster.diagnosis.verdict import DOWN, diagnose
-
     status = observe_cluster(cluster)
     diagnosis = diagnose(status)
     # A client's machine may have no access to the status ports of a healthy cluster.

@@ -8,6 +8,7 @@ process responds at its address, `"foreign"` names that process. `aulario status
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
+lazy from concurrent.futures import ThreadPoolExecutor
 
 from nodes.config.cluster import ClusterConfig, ServiceConfig, http_address
 from nodes.process.host_names import is_lookup_pending
@@ -59,8 +60,6 @@ def fetch_cluster_status(config: ClusterConfig) -> Plain:
 
 def fetch_statuses(config: ClusterConfig) -> dict[str, Plain | None]:
     """Query all processes concurrently and return each one's `/status` by process name."""
-    from concurrent.futures import ThreadPoolExecutor  # slow to import, and most commands query only one server
-
     names = urls_by_process_name(config, with_standby=True)
     with ThreadPoolExecutor(ASKING_AT_ONCE) as pool:
         return dict(zip(names, pool.map(fetch_status, names.values()), strict=True))

@@ -1,17 +1,22 @@
 """Look up the details of a cluster's application (rooms or chat), importing its modules lazily."""
 
 from collections.abc import Sequence
-from importlib import import_module
 from types import ModuleType
-from typing import TYPE_CHECKING
 
 from nodes.config.cluster import CHAT, ClusterConfig
 from nodes.keys.principals import Kinds, Principal
 from nodes.process.preloading import import_and_freeze
-
-if TYPE_CHECKING:
-    from es.log.snapshot import Projection
-    from nodes.transport.authorization import RolePermissions
+lazy from es.log.snapshot import Projection
+lazy from nodes.chat import initial_principals as chat_keys
+lazy from nodes.chat.permissions import ROLES as CHAT_ROLES
+lazy from nodes.chat.principals import KINDS as CHAT_KINDS
+lazy from nodes.chat.process import application as chat_application
+lazy from nodes.rooms import key_provisioning as rooms_keys
+lazy from nodes.rooms.permissions import ROLES
+lazy from nodes.rooms.principals import KINDS
+lazy from nodes.rooms.server.process import application
+lazy from nodes.transport.authorization import RolePermissions
+lazy from ops.config.catalog_file import configured_catalog
 
 _ROOMS_MODULES = ("nodes.rooms.server.process", "nodes.rooms.faculty.process", "ops.config.catalog_file")
 
@@ -19,11 +24,7 @@ _ROOMS_MODULES = ("nodes.rooms.server.process", "nodes.rooms.faculty.process", "
 def principal_kinds(config: ClusterConfig) -> Kinds:
     """Return the kinds of key owners (principals), such as server or operator, in the cluster's application."""
     if config.application == CHAT:
-        from nodes.chat.principals import KINDS as CHAT_KINDS
-
         return CHAT_KINDS
-    from nodes.rooms.principals import KINDS
-
     return KINDS
 
 
@@ -42,21 +43,13 @@ def process_principals(config: ClusterConfig) -> Sequence[Principal]:
 def create_empty_projections(config: ClusterConfig) -> Sequence[Projection]:
     """Return an empty instance of each projection (state derived from the log) that the servers save in snapshots."""
     if config.application == CHAT:
-        from nodes.chat.process import application as chat_application
-
         return chat_application(config, config.servers[0]).projections()
-    from nodes.rooms.server.process import application
-    from ops.config.catalog_file import configured_catalog
-
     return application(config, config.servers[0], configured_catalog(config)).projections()
 
 
 def listener_access_rules(config: ClusterConfig) -> RolePermissions:
     """Return the access rules that define which principals may connect to each listener."""
-    roles: RolePermissions = import_module(
-        "nodes.chat.permissions" if config.application == CHAT else "nodes.rooms.permissions"
-    ).ROLES
-    return roles
+    return CHAT_ROLES if config.application == CHAT else ROLES
 
 
 def preload_process_modules(config: ClusterConfig) -> None:
@@ -68,9 +61,5 @@ def preload_process_modules(config: ClusterConfig) -> None:
 
 def _key_provisioning_module(config: ClusterConfig) -> ModuleType:
     if config.application == CHAT:
-        from nodes.chat import initial_principals as chat_keys
-
         return chat_keys
-    from nodes.rooms import key_provisioning as rooms_keys
-
     return rooms_keys

@@ -4,15 +4,14 @@ import csv
 from collections.abc import Iterable, Mapping, Sequence
 from io import StringIO
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from nodes.config.cluster import ClusterConfig, ConfigError
 from nodes.rooms.configured_machine import create_machine
 from projections.rooms.domain.catalog import Catalog, Room, default_catalog
-
-if TYPE_CHECKING:
-    from ops.lists.tables.columns import Column
-    from projections.rooms.machine import RoomsMachine
+lazy from ops.lists.files.diagnostics import InvalidImportFile
+lazy from ops.lists.rooms import read_rooms
+lazy from ops.lists.tables.columns import FACULTY, KEPT_FOR, Column
+lazy from projections.rooms.machine import RoomsMachine
 
 
 def create_configured_machine(config: ClusterConfig) -> RoomsMachine:
@@ -32,8 +31,6 @@ def describe_reserved_rooms_column(config: ClusterConfig) -> str | None:
     """
     if config.catalog is None:
         return None
-    from ops.lists.tables.columns import FACULTY, KEPT_FOR
-
     catalog, columns = _read_catalog(config.catalog, _reserving_faculties(config))
     reserved_count = sum(bool(room.kept_for) for room in catalog.single_rooms)
     if not reserved_count:
@@ -53,8 +50,6 @@ def cell_format_note(config: ClusterConfig) -> str | None:
     """
     if config.catalog is None or config.catalog.suffix.lower() not in (".xlsx", ".ods"):
         return None
-    from ops.lists.rooms import read_rooms
-
     stored_ids = set(configured_catalog(config).ids)
     displayed_list = read_rooms(config.catalog.read_bytes())
     differences = [str(problem) for problem in displayed_list.problems] or [
@@ -82,10 +77,6 @@ def load_catalog(path: Path | None, faculties: Mapping[int, str] | None = None) 
 
 
 def _read_catalog(path: Path, faculties: Mapping[int, str] | None) -> tuple[Catalog, Sequence[Column]]:
-    # Imported lazily: the importer would double the import time of most commands.
-    from ops.lists.files.diagnostics import InvalidImportFile
-    from ops.lists.rooms import read_rooms
-
     try:
         # An upgrade must not rename the rooms of an unchanged file, and `format_catalog_csv` does not escape names.
         rooms = read_rooms(path.read_bytes(), faculties=faculties, verbatim=True)

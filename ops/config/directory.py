@@ -46,6 +46,7 @@ from nodes.config.jetstream import JetStreamConfig
 from ops.config.command_lines import pasteable_option
 from ops.config.machine_zone import machine_zone
 from ops.config.sample_faculties import sample_faculty_names
+lazy from nodes.rooms.faculty import program_registry
 
 FACULTIES = 10
 ROOMS_FILE = "aulario-rooms.csv"
@@ -213,8 +214,6 @@ def _create_cluster(new_config: ClusterConfig, directory: Path, rooms: str | Non
     """Create a cluster, writing its configuration last. Do nothing if another command created one meanwhile."""
     if config_path(directory).exists():
         return
-    from nodes.rooms.faculty import program_registry
-
     _reject_orphaned_data(directory)
     for faculty in new_config.faculties:
         program_registry.create(faculty.data)  # new clusters only: an existing one may already have assigned ids

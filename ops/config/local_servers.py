@@ -2,6 +2,7 @@
 
 from contextlib import suppress
 from urllib.parse import urlsplit
+lazy import socket
 
 from es.log.lmdb_log import LmdbLog
 from es.replication.metadata_keys import REGISTER
@@ -39,8 +40,6 @@ def _server_host(server: ServerConfig) -> str:
 
 def is_local_host(host: str) -> bool:
     """Return whether a process on this machine can listen on this address or host name."""
-    import socket  # slow to import, and needed only for a server that has never run
-
     try:
         addresses = socket.getaddrinfo(host, 0, type=socket.SOCK_STREAM)
     except OSError:

@@ -6,6 +6,7 @@ from ipaddress import ip_address
 from pathlib import Path
 from typing import Final, NamedTuple
 from urllib.parse import urlsplit
+lazy import socket
 
 from nodes.config.cluster import ClusterConfig, ConfigError, FacultyConfig, ServerConfig, http_address
 from nodes.config.web_interfaces import web_interface
@@ -80,8 +81,6 @@ def machine_of_directory(directory: Path, config: ClusterConfig) -> ClusterMachi
 
 def check_reachable_address(machine: ClusterMachine) -> None:
     """Raise ConfigError if this machine's name resolves to loopback, as Debian's installer arranges with 127.0.1.1."""
-    import socket  # slow to import
-
     try:
         address = socket.gethostbyname(machine.host)
     except OSError:

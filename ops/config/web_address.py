@@ -2,14 +2,13 @@
 
 from nodes.config.cluster import ClusterConfig
 from nodes.config.web_interfaces import WebInterfaceConfig, web_interface
+lazy from ops.config.local_servers import has_local_address
 
 
 def local_web_interface(config: ClusterConfig, server_name: str | None = None) -> WebInterfaceConfig:
     """Return the web interface of the named server, or else of the first server on this machine. Raises ConfigError."""
     if server_name is not None:
         return web_interface(config, config.server(server_name))
-    from ops.config.local_servers import has_local_address  # imports LMDB, which most commands do not need
-
     # A released installation may have left an unused copy of the other server's directory, so check both.
     stored_here = [server for server in config.servers if server.data.exists()] or list(config.servers)
     server = next((server for server in stored_here if has_local_address(server)), stored_here[0])

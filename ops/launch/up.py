@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
@@ -52,9 +52,9 @@ from ops.text.formatting import printable_text
 from ops.text.output_formats import JSON, TABLE
 from projections.rooms.directory.events import FormatLevelRaised
 from projections.rooms.directory.format_levels import NEWEST_LEVEL
-
-if TYPE_CHECKING:
-    from ops.chat.lock_standby import LockServiceStandby
+lazy from ops.chat.launcher import initialize_chat, start_chat
+lazy from ops.chat.lock_standby import LockServiceStandby
+lazy from ops.commands.rooms.terms.initial_rooms import read_initial_rooms, require_same_rooms
 
 TURN_S = 0.1
 WEB = "web"
@@ -242,11 +242,6 @@ def _prepare_cluster_with_rooms(
     """Create or open the cluster. If `file` is given, the cluster must be new or already have the file's rooms."""
     if file is None:
         return prepare_cluster(directory, faculties=faculties, **options)
-    from ops.commands.rooms.terms.initial_rooms import (  # reading files is slow to import
-        read_initial_rooms,
-        require_same_rooms,
-    )
-
     room_import = read_initial_rooms(file, read_options, load_faculty_names(directory, number=faculties), quiet=quiet)
     config = prepare_cluster(directory, faculties=faculties, rooms=format_catalog_csv(room_import.rooms), **options)
     require_same_rooms(config, room_import, file, directory)
@@ -287,8 +282,6 @@ def _start_optional_services(
 ) -> None:
     """Start the chat, Prometheus and the metrics gateway, as far as they were requested."""
     if chat:
-        from ops.chat.launcher import start_chat
-
         start_chat(cluster, directory, restart=restart)
     if observe:
         start_prometheus(cluster, directory, chat=chat, web=web)
@@ -325,8 +318,6 @@ def _await_chat_status(
     cluster: RunningCluster, directory: Path, web_address: IpAddress | None, *, guests: bool
 ) -> Mapping[str, Any]:
     """Wait for the chat, and return its part of the output of `aulario up`."""
-    from ops.chat.launcher import initialize_chat
-
     status = initialize_chat(cluster, directory, guests=guests)
     if not guests and _would_leak_sign_in_links(cluster.config, web_address) and "links" in status:
         return {**status, "links": {}}  # the links belong to guests of an earlier run
@@ -455,8 +446,6 @@ def _create_lock_service_standby(cluster: RunningCluster, directory: Path) -> Lo
     """Return the failover controller for a chat's lock service, or None for other clusters."""
     if cluster.config.application != CHAT:
         return None
-    from ops.chat.lock_standby import LockServiceStandby
-
     return LockServiceStandby(cluster, directory)
 
 

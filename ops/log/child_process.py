@@ -10,6 +10,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from typing import Any, BinaryIO, NoReturn, TypeAlias
+lazy from multiprocessing import get_context
 
 from nodes.process.forked_child import detach_from_parent
 
@@ -63,8 +64,6 @@ class SpawnedChild:
     """Call `run(send)`, which is pickled, in a new interpreter. Any thread may call the methods of `ForkedChild`."""
 
     def __init__(self, run: Callable[[Send], None]) -> None:
-        from multiprocessing import get_context
-
         context = get_context("spawn")
         self._pipe, sender = context.Pipe(duplex=False)
         self._process = context.Process(target=_run_with_connection, args=(run, sender), daemon=True)

@@ -10,6 +10,7 @@ from typing import NamedTuple
 from es.log.base import LogHead
 from es.log.lmdb_log import LmdbLog
 from es.replication.metadata_keys import PROPOSED, REGISTER
+lazy from es.replication.messages import unpack_register
 
 
 class CommittedEvent(NamedTuple):
@@ -58,8 +59,6 @@ def _last_common_event(heads: Mapping[LmdbLog, LogHead]) -> CommittedEvent:
 
 def _possible_primaries(logs: Sequence[LmdbLog]) -> Sequence[LmdbLog]:
     """Return the logs of the newest in-sync set, including a backup that the witness may have added to it (R10)."""
-    from es.replication.messages import unpack_register  # slow to import, and idle servers have equal logs
-
     register_records = (log.record(REGISTER) for log in logs)
     registers = [unpack_register(record) for record in register_records if record]
     proposal_records = (log.record(PROPOSED) for log in logs)

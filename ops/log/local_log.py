@@ -6,7 +6,7 @@ from contextlib import closing, contextmanager, nullcontext, suppress
 from functools import partial
 from itertools import chain
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from es.errors import EsError, LogError
 from es.log.lmdb_log import DATA_FILE, decode_stored_batches
@@ -22,11 +22,10 @@ from ops.log.log_coverage import describe_backup_time
 from ops.log.log_point import LogPoint
 from ops.log.log_source import LogSource, choose_current_log, choose_longest_log, wait_for_event
 from ops.log.subprocess_reader import SubprocessKilled, call_in_child_process, iterate_in_child_process
-
-if TYPE_CHECKING:
-    from es.replication.fold import Fold
-    from nodes.rooms.wire.messages import Receipt
-    from projections.rooms.history.store import RequestHistory
+lazy from es.replication.fold import Fold
+lazy from nodes.rooms.wire.messages import Receipt
+lazy from ops.config.catalog_file import create_configured_machine
+lazy from projections.rooms.history.store import RequestHistory
 
 _ChooseLog = Callable[[ClusterConfig, Sequence[Path]], LogSource]
 
@@ -75,9 +74,6 @@ class LocalLog:
 
     def query_state[Result](self, read: Callable[[Fold], Iterable[Result]]) -> Iterator[Result]:
         """Yield from `read(state)` in a child process, which has its own copy of the state. Raise LogOutdated."""
-        from es.replication.fold import Fold  # slow to import
-        from ops.config.catalog_file import create_configured_machine
-
         state = Fold([create_configured_machine(self._load_config())])
 
         def replay_and_read() -> Iterator[Result]:
@@ -119,8 +115,6 @@ class LocalLog:
 
 def empty_history() -> RequestHistory:
     """Return a history that dates events in the configured time zone until the log records one."""
-    from projections.rooms.history.store import RequestHistory  # slow to import
-
     history = RequestHistory()
     history.zone = initial_zone()
     return history

@@ -12,6 +12,7 @@ from nodes.config.web_interfaces import spans_machines
 from ops.log.commit_points import CommittedEvent
 from ops.log.reader import exclude_unused_log_copies, read_commit_points
 from ops.text.formatting import format_count
+lazy from nodes.rooms.client.position import NoPosition, ServersTooOld, ask_position
 
 POLL_S: Final = 0.02
 
@@ -77,8 +78,6 @@ def choose_current_log(config: ClusterConfig, local_logs: Sequence[Path]) -> Log
         return source
     if config.engine is not None or config.application != ROOMS:
         return source
-    from nodes.rooms.client.position import NoPosition, ServersTooOld, ask_position  # ZeroMQ is slow to import
-
     deadline_s = time.monotonic() + config.timing.position_wait_s
     try:
         receipt = ask_position(config, deadline_s)

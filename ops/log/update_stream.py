@@ -5,13 +5,11 @@ import time
 from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
+lazy from multiprocessing.connection import Connection
 
 from es.log.base import LogHead
 from ops.log.follow import LogTailer
-
-if TYPE_CHECKING:
-    from multiprocessing.connection import Connection
 
 POLL_S: Final = 0.2
 QUICK_POLL_S: Final = 0.025

@@ -3,7 +3,6 @@
 from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 from es.errors import LogError
 from nodes.config.cluster import ClusterConfig, LoggedSettings, ServerConfig
@@ -11,9 +10,8 @@ from ops.cluster.status_polling import fetch_server_statuses, fetch_status
 from ops.config.cluster_options import ClusterOptions
 from ops.config.time_zone import set_logged_zone
 from ops.errors import OperationError
-
-if TYPE_CHECKING:
-    from ops.log.local_log import LocalLog
+lazy from ops.log.local_log import LocalLog
+lazy from ops.log.logged_settings import logged_settings_from_history
 
 
 def fetch_logged_settings(config: ClusterConfig) -> LoggedSettings | None:
@@ -63,10 +61,6 @@ def current_configuration(cluster: ClusterOptions, log: LocalLog | None = None) 
     config = cluster.load_configuration()
     settings = fetch_logged_settings(config)
     if settings is None:
-        # These are slow to import, and rarely needed.
-        from ops.log.local_log import LocalLog
-        from ops.log.logged_settings import logged_settings_from_history
-
         log = log or LocalLog(cluster.load_configuration, cluster.data_dir)
         with suppress(OperationError, LogError, OSError):
             settings = logged_settings_from_history(log.stored())

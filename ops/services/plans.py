@@ -2,16 +2,13 @@
 
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+from typing import NamedTuple, TypeAlias
 
 from nodes.rooms import principals
 from nodes.rooms.principals import Principal
 from ops.services.errors import Forbidden, InvalidInput
 from ops.text.translations import Translations, get_translations
-
-if TYPE_CHECKING:
-    from projections.rooms.history.store import RequestHistory
-
+lazy from projections.rooms.history.store import RequestHistory
 
 ReadHistory: TypeAlias = Callable[[], "RequestHistory"]
 """Return the history to a use case that needs it only sometimes, and so can work on a machine without a log."""

@@ -23,6 +23,7 @@ from projections.rooms.queries.event_filter import EventFilter
 from projections.rooms.queries.event_log import LogEvent
 from projections.rooms.queries.request_schedules import closure_updates, schedule_of_booking
 from projections.rooms.queries.visibility import UNRESTRICTED, Reader
+lazy from ops.text.import_values import meaning_in_words
 
 _NAMES_MAX: Final = 10
 """The number of names in an event's description. A restore revokes every link and token in one event."""
@@ -95,8 +96,6 @@ def imported_file_in_words(event: LogEvent, translate: Translations) -> Iterator
 
 
 def _import_answers_in_words(event: LogEvent, translate: Translations) -> Iterator[str]:
-    from ops.text.import_values import meaning_in_words  # slow to import, and these events are rare
-
     if columns := event.body["columns"]:
         yield translate("log.import_columns", columns=columns)
     values_by_column = defaultdict[str, list[str]](list)

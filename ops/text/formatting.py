@@ -2,13 +2,9 @@
 
 import re
 from collections.abc import Iterable
-from typing import TYPE_CHECKING
 
 from es.name_validation import without_joiners
 from ops.config.time_zone import local_datetime
-
-if TYPE_CHECKING:
-    pass
 
 
 def printable_text(text: str) -> str:

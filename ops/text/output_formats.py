@@ -7,12 +7,11 @@ import sys
 from collections.abc import Callable, Iterable, Sequence
 from functools import cache
 from io import StringIO
-from typing import TYPE_CHECKING, Any, TextIO
+from typing import Any, TextIO
+
+lazy import msgspec
 
 from ops.text.formatting import join_names, printable_text
-
-if TYPE_CHECKING:
-    pass
 
 TABLE = "table"
 JSON = "json"
@@ -74,8 +73,6 @@ def get_event_json_encoder() -> Callable[[object], str]:
 def _event_encoder_for(encoding: str) -> Callable[[object], str]:
     if codecs.lookup(encoding).name != "utf-8":  # msgspec cannot escape non-ASCII characters
         return _json_encoder_for(encoding)
-    import msgspec  # slow to import, and most commands do not need it
-
     return lambda body: msgspec.json.format(msgspec.json.encode(body), indent=0).decode()
 
 

@@ -8,13 +8,12 @@ import re
 import time
 from collections.abc import Mapping
 from functools import cache
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
+
+lazy from markupsafe import Markup, escape
 
 from ops.config.time_zone import local_datetime
 from ops.message_catalog import load_catalog
-
-if TYPE_CHECKING:
-    from markupsafe import Markup
 
 LANGUAGES: Final = ("es", "en")
 """Supported languages. The first is the default."""
@@ -69,8 +68,6 @@ class Translations:
 
 @cache
 def _template_to_html(pattern: str) -> Markup:
-    from markupsafe import Markup, escape  # only pages need it
-
     return Markup(_EMPHASIS.sub(r"<b>\1</b>", str(escape(pattern))))
 
 

@@ -38,6 +38,12 @@ from ops.web.security_middleware import with_proxy_scheme
 from ops.web.server import WebApp, build_asgi_app, compile_templates
 from ops.web.temporary_failures import TemporaryFailureMiddleware
 from ops.web.views.room_map import RoomMapBuilder
+lazy from ops.chat.bootstrap import locate_chat
+lazy from ops.web.chat import app as chat
+lazy from ops.web.chat.program_schedule import ProgramScheduleCache
+lazy from ops.web.chat.room_announcer import RoomAnnouncer
+lazy from ops.web.chat.send_deduplication import SendDeduplicator
+lazy from ops.web.chat.websocket_session import SharedChatState
 
 GRACE_S = 3
 PING_S, PONG_WITHIN_S = 2.0, 4.0
@@ -141,13 +147,6 @@ def _build_apps(directory: Path, config: ClusterConfig, follower: LogFollower) -
     rooms = [build_app(config, directory, follower), api.build_app(config, directory, follower)]
     if not is_cluster_directory(directory / CHAT):
         return rooms
-    from ops.chat.bootstrap import locate_chat
-    from ops.web.chat import app as chat
-    from ops.web.chat.program_schedule import ProgramScheduleCache
-    from ops.web.chat.room_announcer import RoomAnnouncer
-    from ops.web.chat.send_deduplication import SendDeduplicator
-    from ops.web.chat.websocket_session import SharedChatState
-
     location = locate_chat(directory)
     programs = [name for faculty in config.faculties for name in faculty.programs.values()]
     map_builder = RoomMapBuilder(follower, config)

@@ -365,7 +365,6 @@ RENAMED: Final[dict[str, dict[str, str]]] = {
         "ExportedPlacements.is_needed": "needs_placements",
         "ExportedPlacements.relist": "replace_catalog",
     },
-    "projections.rooms.queries.request_schedules": {"Booking": "BookedTimes"},
     "projections.rooms.queries.requests": {
         "Correction": "CorrectionEvent",
         "Ending": "EndEvent",

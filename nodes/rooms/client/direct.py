@@ -3,8 +3,9 @@
 from collections import Counter, deque
 from collections.abc import Callable, Iterable
 from functools import cached_property, partial
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 from uuid import uuid4
+lazy from concurrent.futures import Future
 
 from es.name_validation import TEXT_CHARS_MAX
 from es.replication.clock_reading import ClockReading
@@ -23,9 +24,6 @@ from nodes.transport import sockets
 from nodes.transport.curve import CurveSecurity, NoSecurity, security_of
 from nodes.transport.reconnect_watchdog import Reconnector
 from projections.rooms.commands import UNAVAILABLE, Answer, Proposal, Reserve
-
-if TYPE_CHECKING:
-    from concurrent.futures import Future
 
 POSITIONS_MAX: Final = 100
 """How many of the primary's log positions are kept, at most one for each MAINTENANCE_US."""
@@ -69,8 +67,6 @@ class DirectClient(PrimaryConnection):
 
     def submit(self, faculty_id: int, request: ProgramRequest) -> Future[Res]:
         """Request rooms and accept them. The result arrives within `answer_ms`, as UNKNOWN if necessary."""
-        from concurrent.futures import Future  # slow to import, and commands do not need it
-
         result: Future[Res] = Future()
         result.set_running_or_notify_cancel()  # the request may be executed even if its caller stops waiting
         self.submit_all([Submission(faculty_id, request, result.set_result)])

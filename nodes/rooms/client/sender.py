@@ -5,8 +5,9 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import closing, contextmanager, nullcontext, suppress
 from itertools import groupby, islice
 from threading import Lock
-from typing import TYPE_CHECKING, Final, overload
+from typing import Final, overload
 from weakref import WeakValueDictionary, finalize
+lazy from concurrent.futures import Future
 
 from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.keys.allow_list_watcher import AllowListWatcher
@@ -32,11 +33,7 @@ from nodes.transport.curve import CurveSecurity, NoSecurity, security_of
 from nodes.transport.encoding import Encoding
 from nodes.transport.sockets import context
 from projections.rooms.commands import UNAVAILABLE, Answer, Proposal, Reserve
-
-if TYPE_CHECKING:
-    from concurrent.futures import Future
-
-    from nodes.rooms.client.direct import DirectClient
+lazy from nodes.rooms.client.direct import DirectClient
 
 ANSWER_SLACK_US: Final = 2_000_000
 """How much longer a program waits than its faculty's own timeout."""
@@ -110,8 +107,6 @@ class Sender:
     @contextmanager
     def for_list(self, faculty_ids: Iterable[int]) -> Iterator[Sender]:
         """Yield a sender for many requests. It bypasses the faculties if it can, so that the log names the person."""
-        from nodes.rooms.client.direct import DirectClient  # `aulario request` usually needs only its faculty
-
         keys = (key_for_primary(self.config, self.caller, faculty_id, None) for faculty_id in faculty_ids)
         key = next(filter(None, keys), self.caller.operator)
         security = None if key is None else self.security_for_servers(key)
@@ -120,8 +115,6 @@ class Sender:
 
     def connection(self, key: Principal) -> DirectClient:
         """Return the kept connection for a key, opening it if necessary."""
-        from nodes.rooms.client.direct import DirectClient
-
         if self.direct is not None:
             return self.direct
         with self._pool.lock:

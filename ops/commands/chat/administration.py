@@ -31,6 +31,9 @@ from ops.errors import REFUSED, OperationError
 from ops.text.formatting import format_count, printable_text
 from ops.text.output_formats import CSV, JSON, TABLE
 from projections.chat.group_membership import UNKNOWN_USER, CreateGroup, DestroyGroup, DestroyUser, Join, Leave
+lazy from ops.chat.people_import import UnknownNameColumn, read_people
+lazy from ops.lists.files.diagnostics import InvalidImportFile
+lazy from ops.lists.files.tables import read_content
 
 MERGE: Final = "merge"
 SEPARATE: Final = "separate"
@@ -231,10 +234,6 @@ def _read_people_file(
     file: BinaryIO, same_name: str | None, existing_names: Container[str]
 ) -> Mapping[str, Sequence[str]]:
     """Read a file of people and return their groups by name. Exits if the file or any name is invalid."""
-    from ops.chat.people_import import UnknownNameColumn, read_people
-    from ops.lists.files.diagnostics import InvalidImportFile  # imported late: no other command needs these
-    from ops.lists.files.tables import read_content
-
     merged_names: list[str] = []
 
     def is_same_person(name: str, lines: Sequence[int]) -> bool:

@@ -11,6 +11,7 @@ from ops.commands.chat.stored_messages import trace
 from ops.commands.chat.terminal_clients import advertise, censor, user
 from ops.commands.cluster.process_commands import initialize_process
 from ops.commands.terminal.options import process_options
+lazy from nodes.chat.process import run_service
 
 
 @click.group()
@@ -40,8 +41,6 @@ def part(name: str, **options: Any) -> None:
     Example:
       aulario chat part store-1 --dir campus/chat
     """
-    from nodes.chat.process import run_service
-
     run_service(initialize_process("part", name, options), name)
 
 
@@ -57,8 +56,6 @@ def standby(name: str, **options: Any) -> None:
     Example:
       aulario chat standby lock-b --dir campus/chat
     """
-    from nodes.chat.process import run_service
-
     config = initialize_process("part", name, options)
     config.service_config(name)
     watch = LockServiceMonitor(config)

@@ -36,6 +36,17 @@ from ops.config.machines import list_machines, machine_of_directory
 from ops.errors import REFUSED, OperationError
 from ops.text.formatting import format_count
 from ops.text.output_formats import CSV, JSON, TABLE
+lazy from es.log.lmdb_log import has_log
+lazy from nodes.keys.key_management import create_missing_keys
+lazy from nodes.replication.datadir import create_data_directories, initialise_server
+lazy from nodes.replication.server import DOORS
+lazy from nodes.rooms.configured_machine import configured_calendars
+lazy from nodes.rooms.permissions import PROGRAMS
+lazy from nodes.transport.authorization import HEARTBEATS, REQUESTS, WITNESS
+lazy from ops.cluster.systemd_units import describe_installation, write_units
+lazy from ops.commands.machines.new_cluster import create_bundles
+lazy from ops.config.catalog_file import cell_format_note, configured_catalog, describe_reserved_rooms_column
+lazy from ops.log.subprocess_reader import call_in_child_process
 
 
 @click.command()
@@ -115,8 +126,6 @@ def init(
         "one_round_trip": not full_exchange,
     }
     if hosts:
-        from ops.commands.machines.new_cluster import create_bundles
-
         if only is not None or systemd:
             raise click.UsageError("--only and --systemd cannot be used with --machine; pass --systemd to aulario join")
         is_default = click.get_current_context().get_parameter_source("directory") is ParameterSource.DEFAULT
@@ -143,8 +152,6 @@ def init(
         if not systemd and len(list_machines(config)) == 1:
             click.echo(describe_next_step(config, cluster_flag), err=True)
     if systemd:
-        from ops.cluster.systemd_units import describe_installation, write_units
-
         paths = write_units(load_next_start_config(directory), directory)
         for path in paths:
             click.echo(path)
@@ -152,11 +159,6 @@ def init(
 
 
 def _create_data_directories(config: ClusterConfig, directory: Path, *, data_only: bool) -> None:
-    from es.log.lmdb_log import has_log
-    from nodes.keys.key_management import create_missing_keys
-    from nodes.replication.datadir import create_data_directories
-    from ops.log.subprocess_reader import call_in_child_process
-
     if machine_of_directory(directory, config) is not None:
         return  # the missing data and keys belong on other machines
     with lock_cluster_directory(directory):
@@ -169,10 +171,6 @@ def _create_data_directories(config: ClusterConfig, directory: Path, *, data_onl
 
 
 def _init_server(directory: Path, name: str) -> None:
-    from es.log.lmdb_log import has_log
-    from nodes.replication.datadir import initialise_server
-    from ops.log.subprocess_reader import call_in_child_process
-
     if not config_path(directory).exists():
         remedy = "copy it there from another machine of the cluster, or omit --only to create a new cluster"
         raise missing_cluster_error(directory, remedy)
@@ -211,9 +209,6 @@ def validate(directory: Path, config_file: Path | None) -> None:
     Example:
       aulario config validate --config aulario.toml
     """
-    from nodes.rooms.configured_machine import configured_calendars
-    from ops.config.catalog_file import cell_format_note, configured_catalog, describe_reserved_rooms_column
-
     config = _load_next_start_config(directory, config_file)
     configured_catalog(config)
     configured_calendars(config)
@@ -278,10 +273,6 @@ def ports(directory: Path, config_file: Path | None, output: str) -> None:
 
 def _port_rows(config: ClusterConfig) -> Iterator[dict[str, object]]:
     """Yield a row for each port, naming listeners as the configuration and `nodes.transport.authorization` do."""
-    from nodes.replication.server import DOORS
-    from nodes.rooms.permissions import PROGRAMS
-    from nodes.transport.authorization import HEARTBEATS, REQUESTS, WITNESS
-
     server_keys = DOORS if config.engine is None else (REQUESTS, HEARTBEATS)
     listeners = [
         (f"server-{server.name}", listener, getattr(server, listener))

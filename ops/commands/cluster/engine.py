@@ -2,7 +2,7 @@
 
 import os
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import click
 
@@ -10,6 +10,7 @@ from es.atomic_files import write_file
 from es.replication.messages import ENGINE
 from nodes.config.cluster import ConfigError
 from nodes.process.parent_death import die_with_parent
+from ops.cluster.jetstream_setup import copy_log_to_stream, find_nats_server, nats_address, why_nats_unreachable
 from ops.cluster.status_polling import fetch_cluster_status
 from ops.commands.terminal.options import directory_option, parent_option
 from ops.config.directory import (
@@ -18,10 +19,6 @@ from ops.config.directory import (
 )
 from ops.errors import REFUSED, OperationError
 from ops.text.formatting import format_count
-
-if TYPE_CHECKING:
-    pass
-from ops.cluster.jetstream_setup import copy_log_to_stream, find_nats_server, nats_address, why_nats_unreachable
 
 CONFIGURATION: Final = """\
 listen: "{place}"

@@ -11,6 +11,7 @@ from ops.commands.cluster.listen_option import listen_option
 from ops.commands.cluster.prometheus import prometheus_port, prometheus_url
 from ops.commands.terminal.options import directory_option, parent_option
 from ops.config.directory import config_in_force
+lazy from ops.web.metrics_gateway import MetricsGateway, serve
 
 
 def exposed_metrics_warning(config: ClusterConfig, address: IpAddress | None) -> str:
@@ -40,8 +41,6 @@ def metrics(directory: Path, listen: IpAddress | None, chat: bool, parent: int |
     directory = directory.absolute()
     if parent is not None:
         die_with_parent(parent)
-    from ops.web.metrics_gateway import MetricsGateway, serve
-
     config = config_in_force(directory)
     gateway = MetricsGateway(directory, chat=chat)
     with open_listeners("the metrics gateway", listen, prometheus_port(config)) as listeners:

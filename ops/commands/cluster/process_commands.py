@@ -17,16 +17,21 @@ from ops.config.command_lines import format_cluster_flag, pasteable_option
 from ops.config.directory import config_path, is_cluster_directory, is_run_by_up, missing_cluster_error
 from ops.config.machines import check_reachable_address, list_machines, machine_of_directory
 from ops.config.settings_watcher import SettingsWatcher
+lazy from nodes.chat.process import run_server
+lazy from nodes.process.exporter import report_settings
+lazy from nodes.process.parent_death import die_with_parent
+lazy from nodes.replication import datadir
+lazy from nodes.replication import witness as witness_process
+lazy from nodes.rooms.faculty import process as faculty_process
+lazy from nodes.rooms.server import process as server_process
+lazy from ops.commands.cluster.next_step import describe_next_step
+lazy from ops.config.catalog_file import configured_catalog
 
 
 def initialize_process(role: str, node: str, options: dict[str, Any]) -> ClusterConfig:
     """Set up logging, make this process exit with its parent if requested, and return its configuration."""
-    from nodes.process.exporter import report_settings
-
     ignore_hangup_without_terminal()
     if options["parent"] is not None:
-        from nodes.process.parent_death import die_with_parent
-
         die_with_parent(options["parent"])
     directory = options["directory"].absolute()
     if options["config_file"] is None and not is_cluster_directory(directory):
@@ -51,8 +56,6 @@ def _next_step(config: ClusterConfig, command: str, options: dict[str, Any]) -> 
     is_supervised = options["parent"] is not None or "NOTIFY_SOCKET" in os.environ
     if is_supervised or len(list_machines(config)) > 1:
         return ""
-    from ops.commands.cluster.next_step import describe_next_step
-
     cluster_flag = format_cluster_flag(options["directory"], options["config_file"])
     return describe_next_step(config, cluster_flag, starting=command)
 
@@ -74,8 +77,6 @@ def server(name: str, rebuild: bool, **options: Any) -> None:
     """
     config = initialize_process("server", name, options)
     server_config = config.server(name)
-    from nodes.replication import datadir
-
     if rebuild:
         backup_path = datadir.rebuild(config, server_config)
         message = (
@@ -85,14 +86,9 @@ def server(name: str, rebuild: bool, **options: Any) -> None:
 
     advice = _next_step(config, f"server {name}", options)
     if config.application == CHAT:
-        from nodes.chat.process import run_server
-
         run_server(config, name, advice=advice)
     else:
-        from nodes.rooms.server import process
-        from ops.config.catalog_file import configured_catalog
-
-        process.run(config, name, configured_catalog(config), advice=advice)
+        server_process.run(config, name, configured_catalog(config), advice=advice)
 
 
 @click.command()
@@ -113,15 +109,12 @@ def witness(rebuild: bool, **options: Any) -> None:
       aulario witness --dir cluster --rebuild
     """
     config = initialize_process("witness", "witness", options)
-    from nodes.replication import datadir
-    from nodes.replication import witness as process
-
     if rebuild:
         is_rebuilt, absent = datadir.rebuild_witness(config)
         message = "rebuilt from the servers' data" if is_rebuilt else "unchanged: no local server has a newer one"
         logs.logger().warning(f"register {message}", not_here=", ".join(absent) or "nobody")
 
-    process.run(config, advice=_next_step(config, "witness", options))
+    witness_process.run(config, advice=_next_step(config, "witness", options))
 
 
 @click.command()
@@ -145,6 +138,4 @@ def faculty(faculty_ids: tuple[int, ...], pattern: str | None, **options: Any) -
     if pattern is not None:
         faculties = (replace(item, pattern=pattern) if item.id in faculty_ids else item for item in config.faculties)
         config = replace(config, faculties=tuple(faculties))
-    from nodes.rooms.faculty import process
-
-    process.run(config, tuple(dict.fromkeys(faculty_ids)))
+    faculty_process.run(config, tuple(dict.fromkeys(faculty_ids)))

@@ -22,6 +22,7 @@ from ops.config.directory import config_path, load_next_start_config
 from ops.config.machines import MACHINE_FILE, ClusterMachine, list_machines
 from ops.errors import REFUSED, OperationError
 from ops.log.program_ids import create_program_registry, read_program_ids
+lazy from nodes.replication.datadir import export_registers, exported_register_servers
 
 
 @click.command("replace-witness")
@@ -44,8 +45,6 @@ def replace_witness(new: Path, witness_only: bool, directory: Path) -> None:
     Example:
       aulario replace-witness new --dir cluster
     """
-    from nodes.replication.datadir import export_registers, exported_register_servers
-
     config = load_next_start_config(directory)
     local_servers = _require_stopped_servers(config, directory)
     machine = next((machine for machine in list_machines(config) if machine.has_witness), None)

@@ -37,6 +37,8 @@ from ops.log.reader import (
 from ops.log.subprocess_reader import iterate_in_child_process
 from ops.text.output_formats import CSV, JSON, TABLE, XLSX, format_csv, get_event_json_encoder, get_stdout_json_encoder
 from projections.rooms.history.export import EventExporter, Row
+lazy from ops.commands.log import selected_events
+lazy from ops.commands.log.step_exporter import StepExporter
 
 COLUMNS = ("seq", "epoch", "ts", "actor", "type", "hash", "body")
 TAIL_EVENTS_MAX = 100_000
@@ -213,8 +215,6 @@ def _print_selected_events(
     limit: int | None = None,
     follow: bool = False,
 ) -> None:
-    from ops.commands.log import selected_events  # slow to import, and unfiltered output needs no history
-
     matches = selected_events.find_matches(source, criteria, limit, follow)  # a generator, which runs in the child
     if readable or output in (TABLE, XLSX):
         chunks = iterate_in_child_process(source.data_dir, partial(selected_events.describe_matches, matches))
@@ -286,8 +286,6 @@ def _build_exporter[Event](source: LogSource, convert: _Convert[Event]) -> Event
     """Only a terminal's table describes bookings, so other output does not pay for loading their history."""
     if convert is _export_batch_rows or terminal_width() is None:
         return EventExporter()
-    from ops.commands.log.step_exporter import StepExporter
-
     return StepExporter(replay_committed_events(source.data_dir, empty_history(), source.replicated_seq))
 
 

@@ -14,6 +14,8 @@ from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import section_name
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.export import EventExporter
+lazy from ops.text.dates import meetings_in_words
+lazy from ops.text.translations import get_translations
 
 COLUMNS = ("seq", "time", "epoch", "actor", "type", "what")
 ROOM_LISTS = ("classrooms", "labs", "mobile")
@@ -173,9 +175,6 @@ def _describe_room_change(change: Mapping[str, Any], calendar: TermCalendar | No
 
 def _describe_periods(periods: Iterable[Mapping[str, Any]], calendar: TermCalendar | None) -> str:
     """Describe exported hours and weeks, with dates if the term has any."""
-    from ops.text.dates import meetings_in_words
-    from ops.text.translations import get_translations
-
     times = Times.during(
         (parse_meeting_times(period.get("hours", ())), parse_week_ranges(period.get("weeks", ()))) for period in periods
     )

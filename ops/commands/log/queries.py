@@ -4,7 +4,6 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import click
 
@@ -17,9 +16,7 @@ from ops.log.log_point import LogPoint, TimePoint
 from ops.log.log_source import LogSource
 from ops.log.subprocess_reader import call_in_child_process
 from ops.text.formatting import format_timestamp
-
-if TYPE_CHECKING:
-    from projections.rooms.history.store import RequestHistory
+lazy from projections.rooms.history.store import RequestHistory
 
 
 @contextmanager

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from typing import IO, TYPE_CHECKING, Final
+from typing import IO, Final
 
 import click
 
@@ -31,9 +31,9 @@ from ops.text.formatting import format_count, printable_text
 from ops.text.output_formats import CSV, JSON, TABLE
 from projections.rooms.directory.events import ErasureOrdered, PersonRemoved
 from projections.rooms.domain.accounts import account_of
-
-if TYPE_CHECKING:
-    from ops.services.erasure.preview import ErasurePreview
+lazy from ops.services.erasure.order import plan_erasures, require_erasable_configuration
+lazy from ops.services.erasure.people_file import read_people
+lazy from ops.services.erasure.preview import ErasurePreview, preview_erasure
 
 _NO_ROLE: Final = "none"
 _SHORT_ROLES: Final = {
@@ -178,10 +178,6 @@ def erase(
       aulario people erase ana@example.edu --name "Ana Ruiz" --name "Ruiz, Ana" --dir cluster
       aulario people erase --file leavers.csv --dir cluster
     """
-    from ops.services.erasure.order import plan_erasures, require_erasable_configuration  # slow
-    from ops.services.erasure.people_file import read_people
-    from ops.services.erasure.preview import preview_erasure
-
     if bool(account) == bool(file) or (file and names):
         raise OperationError("give either ACCOUNT, with any --name, or --file", USAGE)
     config = cluster.load_configuration()

@@ -4,7 +4,7 @@ import gc
 import sys
 from collections.abc import Callable
 from io import StringIO
-from typing import TYPE_CHECKING, Final, NoReturn
+from typing import Final, NoReturn
 
 import click
 
@@ -16,9 +16,7 @@ from ops.errors import (
     classify_error,
 )
 from ops.text.formatting import printable_text
-
-if TYPE_CHECKING:
-    from ops.services.errors import InvalidInput
+lazy from ops.services.errors import InvalidInput
 
 OK = 0
 INTERRUPTED = 130
@@ -80,8 +78,6 @@ def _run_for_exit_code(command: Callable[[], object]) -> int:
         if known_ending is None:
             raise
         sentence, exit_code = known_ending
-        from ops.services.errors import InvalidInput  # slow to import
-
         if isinstance(error, InvalidInput):
             sentence = describe_invalid_input(error)
         echo(with_priority("error", f"Error: {sentence}"), err=True)

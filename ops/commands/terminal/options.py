@@ -5,7 +5,7 @@ import sys
 from collections.abc import Callable, Mapping
 from functools import update_wrapper
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 from click.core import ParameterSource
@@ -15,9 +15,7 @@ from ops.cluster.outage_advice import unreachable_cluster_advice
 from ops.config.cluster_options import ClusterOptions
 from ops.config.directory import find_enclosing_cluster
 from ops.errors import REFUSED, UNREACHABLE, ChildTerminated, OperationError, PrimaryUnreachable, classify_error
-
-if TYPE_CHECKING:
-    from ops.lists.times.week_numbering import WeekNumbering
+lazy from ops.lists.times.week_numbering import WeekNumbering, parse_week_numbering
 
 
 class _NonEmptyPath(click.Path):
@@ -109,9 +107,6 @@ duration_option = click.option(
 def _parse_week_numbers(_context: click.Context, _option: click.Parameter, text: str | None) -> WeekNumbering | None:
     if text is None:
         return None
-    # Imported here, so that short commands do not load the importer's package.
-    from ops.lists.times.week_numbering import parse_week_numbering
-
     try:
         return parse_week_numbering(text)
     except ValueError as error:

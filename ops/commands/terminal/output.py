@@ -3,7 +3,7 @@
 import sys
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import datetime
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
@@ -19,10 +19,8 @@ from ops.text.output_formats import (
     value_to_text,
     write_csv,
 )
-
-if TYPE_CHECKING:
-    from nodes.rooms.wire.schema import Receipt
-
+lazy from nodes.rooms.wire.schema import Receipt
+lazy from ops.text.workbook import build_workbook
 
 EMPTY_CELL = "-"
 
@@ -75,8 +73,6 @@ def print_rows(
 def _print_workbook(columns: Sequence[str], rows: Iterable[Mapping[str, Any]]) -> None:
     if sys.stdout.isatty():
         raise click.UsageError("cannot write a spreadsheet to a terminal; redirect it to a file: > rooms.xlsx")
-    from ops.text.workbook import build_workbook
-
     click.echo(
         build_workbook(columns, ([_spreadsheet_cell_value(row.get(column)) for column in columns] for row in rows)),
         nl=False,

@@ -7,6 +7,7 @@ from contextlib import suppress
 from typing import Final
 
 import click
+lazy from rich.cells import cell_len, chop_cells, set_cell_size
 
 DEFAULT_WIDTH: Final = 80
 ELLIPSIS: Final = "\N{HORIZONTAL ELLIPSIS}"
@@ -37,8 +38,6 @@ def display_width(text: str) -> int:
     """Return the number of terminal columns that text occupies. East Asian characters take two, and accents none."""
     if text.isascii() or _ONE_COLUMN.issuperset(text):
         return len(text)
-    from rich.cells import cell_len
-
     return cell_len(text)
 
 
@@ -50,8 +49,6 @@ def truncate_to_width(text: str, width: int) -> str:
     """Shorten text to `width` columns, ending it with an ellipsis if anything was removed."""
     if display_width(text) <= width:
         return text
-    from rich.cells import set_cell_size
-
     return set_cell_size(text, width - 1).rstrip() + ELLIPSIS
 
 
@@ -59,8 +56,6 @@ def wrap_cell(text: str, width: int) -> list[str]:
     """Wrap text between words. A word that is wider than `width` is split."""
     if display_width(text) <= width:
         return [text]
-    from rich.cells import chop_cells
-
     return [piece for line in _wrap_words(_WORD.findall(text), width, "") for piece in chop_cells(line, width)]
 
 

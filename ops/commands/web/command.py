@@ -28,6 +28,20 @@ from ops.config.web_address import local_web_interface, web_base_url, web_port
 from ops.errors import USAGE, OperationError
 from ops.text.formatting import printable_text
 from ops.text.output_formats import JSON, TABLE
+lazy from nodes.process.parent_death import die_with_parent
+lazy from ops.commands.log.queries import longest_history
+lazy from ops.services.calendars.calendar_sections import (
+    BUILDING,
+    PROGRAM,
+    ROOM,
+    find_feed_subject,
+    terms_shown_in_feeds,
+)
+lazy from ops.text.translations import get_translations
+lazy from ops.web.actions.account_names import is_account_name
+lazy from ops.web.authentication import UserSessions
+lazy from ops.web.https import open_https_listener
+lazy from ops.web.process import serve
 
 
 def create_sign_in_link(directory: Path, config: ClusterConfig, restricted_to: str = "") -> str:
@@ -37,10 +51,6 @@ def create_sign_in_link(directory: Path, config: ClusterConfig, restricted_to: s
 
 def create_requester_link(directory: Path, config: ClusterConfig, account: str) -> str:
     """Create and return a named sign-in link for a requester. Raises OperationError or OSError."""
-    from ops.text.translations import get_translations
-    from ops.web.actions.account_names import is_account_name
-    from ops.web.authentication import UserSessions
-
     account = clean_text(account)
     if not is_account_name(account):
         raise OperationError(get_translations("en")("access.bad_account"), USAGE)
@@ -83,10 +93,6 @@ def web(
     directory = directory.absolute()
     config = load_configuration(directory, None)
     interface = local_web_interface(config, server)
-    from nodes.process.parent_death import die_with_parent
-    from ops.web.https import open_https_listener
-    from ops.web.process import serve
-
     http_address = listen if config.web.certificate is None else None
     with (
         open_listeners("the web server", http_address, interface.port) as listeners,
@@ -137,8 +143,6 @@ def link(directory: Path, principals: tuple[Principal, ...], name: str | None) -
             raise click.UsageError("--as requester and --name need each other, and allow no other --as")
         click.echo(create_requester_link(directory, config, name))
         return
-    from ops.web.authentication import UserSessions
-
     # Only the log shows whether a principal without a key on this machine may act.
     keyless = [owner for owner in principals if config.security == CURVE and not has_secret(config.keys, owner)]
     sessions = UserSessions(config, directory, open_grant_log(config) if keyless else None)
@@ -182,15 +186,6 @@ def new(room: str | None, building: str | None, program: str | None, directory: 
       aulario web calendar new A-101 --dir cluster
       aulario web calendar new --program "Cálculo I" --dir cluster
     """
-    from ops.commands.log.queries import longest_history
-    from ops.services.calendars.calendar_sections import (
-        BUILDING,
-        PROGRAM,
-        ROOM,
-        find_feed_subject,
-        terms_shown_in_feeds,
-    )
-
     subjects = [(kind, name) for kind, name in ((ROOM, room), (BUILDING, building), (PROGRAM, program)) if name]
     if len(subjects) != 1:
         raise click.UsageError("name exactly one of ROOM, --building and --program")

@@ -3,6 +3,7 @@
 from fnmatch import fnmatch
 from pathlib import Path
 from urllib.parse import urlsplit
+lazy import asyncio
 
 import click
 
@@ -14,6 +15,10 @@ from ops.commands.terminal.options import directory_option
 from ops.commands.terminal.wrapping import echo
 from ops.config.directory import config_path, load_next_start_config
 from ops.errors import REFUSED, USAGE, OperationError
+lazy from ops.config.certificate import load_certificate
+lazy from ops.web.authentication import UserSessions
+lazy from ops.web.authentication.oidc.errors import SignInUnavailable
+lazy from ops.web.security_middleware import HOSTS
 
 
 @click.command()
@@ -28,11 +33,6 @@ def oidc(directory: Path) -> None:
     Example:
       aulario web oidc --dir cluster
     """
-    import asyncio
-
-    from ops.web.authentication import UserSessions
-    from ops.web.authentication.oidc.errors import SignInUnavailable
-
     directory = directory.absolute()
     config = load_next_start_config(directory)
     settings = config.web.oidc
@@ -61,9 +61,6 @@ def oidc(directory: Path) -> None:
 
 
 def _check_host_is_accepted(config: ClusterConfig, url: str) -> None:
-    from ops.config.certificate import load_certificate
-    from ops.web.security_middleware import HOSTS
-
     host = urlsplit(url).hostname or ""
     names = [*HOSTS, *config.web.hosts]
     if config.web.certificate is not None and config.web.key is not None:

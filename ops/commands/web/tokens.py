@@ -1,7 +1,6 @@
 """`aulario web token`: manage the tokens of the HTTP API."""
 
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import click
 
@@ -17,9 +16,11 @@ from ops.config.time_zone import local_datetime
 from ops.errors import USAGE, OperationError
 from ops.text.formatting import printable_text
 from ops.text.output_formats import JSON, TABLE
-
-if TYPE_CHECKING:
-    from ops.web.authentication import UserSessions
+lazy from ops.commands.log.queries import longest_history
+lazy from ops.text.translations import get_translations
+lazy from ops.web.api.tokens import READ_ONLY, TokenRefused, create_token, find_tokens_by_name
+lazy from ops.web.authentication import UserSessions
+lazy from projections.rooms.queries.people import creators_of_grants
 
 
 def parse_role(text: str) -> Principal:
@@ -64,9 +65,6 @@ def new(name: str, principals: tuple[Principal, ...], directory: Path) -> None:
       aulario web token new door-signs --as visitor --dir cluster
       aulario web token new sis --as operator:local --as 'program:1/*' --dir cluster
     """
-    from ops.text.translations import get_translations
-    from ops.web.api.tokens import READ_ONLY, TokenRefused, create_token
-
     people = _open_user_sessions(directory)
     try:
         secret, is_shared = create_token(people, name, principals or (READ_ONLY,))
@@ -86,9 +84,6 @@ def list_tokens(directory: Path, output: str) -> None:
     Example:
       aulario web token list --dir cluster
     """
-    from ops.commands.log.queries import longest_history
-    from projections.rooms.queries.people import creators_of_grants
-
     grants = _open_user_sessions(directory).grants
     creators = {}
     rows = []
@@ -117,8 +112,6 @@ def revoke(name: str, directory: Path) -> None:
     Example:
       aulario web token revoke door-signs --dir cluster
     """
-    from ops.web.api.tokens import find_tokens_by_name
-
     people = _open_user_sessions(directory)
     tokens = find_tokens_by_name(people, name)
     if not tokens:
@@ -131,8 +124,6 @@ def revoke(name: str, directory: Path) -> None:
 
 
 def _open_user_sessions(directory: Path) -> UserSessions:
-    from ops.web.authentication import UserSessions
-
     directory = directory.absolute()
     config = load_configuration(directory, None)
     if not any(server.data.exists() for server in config.servers):

@@ -29,6 +29,7 @@ from ops.log.subprocess_reader import call_in_child_process
 from ops.text.output_formats import CSV, JSON, TABLE
 from projections.rooms.machine import NAME
 from projections.rooms.state.write_model import WriteModel
+lazy from ops.lab.report.runner import RunOptions, run_measurement_plan
 
 REPEAT = 3
 REPEAT_MAX = 1_000
@@ -104,8 +105,6 @@ def report(
 
 
 def _run_workloads(directory: Path, *, repeat: int, mirrored: bool, only_table3: bool, everything: bool) -> None:
-    from ops.lab.report.runner import RunOptions, run_measurement_plan
-
     if any((directory / name).exists() for name in (RUN_FILE, CLUSTER, PAGE)):
         raise OperationError(f"{directory} already contains a run: choose another directory", REFUSED)
     if is_cluster_directory(directory):

@@ -14,6 +14,8 @@ from hashlib import sha256
 from types import MappingProxyType
 from typing import IO, Final, NamedTuple
 
+lazy from chardet import detect_all
+
 from es.name_validation import without_invisible
 from nodes.config.text_encoding import decode_text, error_line_number
 from ops.lists.files.diagnostics import Diagnostic, InvalidImportFile
@@ -92,8 +94,6 @@ def decode_windows_1252(data: bytes) -> str | None:
         return None
     if not _UNSAFE_CHARACTER.search(text):
         return text
-    from chardet import detect_all
-
     guesses = detect_all(
         data, ignore_threshold=True, include_encodings=(WESTERN, *_OTHER_CODE_PAGES), compat_names=False
     )

@@ -14,6 +14,13 @@ from typing import Any, Final, NamedTuple
 from zipfile import ZipFile, is_zipfile
 
 import msgpack
+lazy from python_calamine import (
+    CalamineError,
+    CalamineWorkbook,
+    MergedCellsNotSupported,
+    SheetTypeEnum,
+    SheetVisibleEnum,
+)
 
 from ops.lists.files.diagnostics import Diagnostic, InvalidImportFile
 from ops.lists.files.number_formats import NumberFormat, format_as_displayed, format_plain_number
@@ -85,8 +92,6 @@ def _visible_sheets(data: bytes) -> list[Sheet]:
 
 
 def _load_sheets(data: bytes) -> list[Sheet]:
-    from python_calamine import CalamineWorkbook, SheetTypeEnum, SheetVisibleEnum
-
     file = BytesIO(data)
     workbook = CalamineWorkbook.from_filelike(file)
     details = read_sheet_details(ZipFile(file)) if is_zipfile(file) else {}
@@ -98,8 +103,6 @@ def _load_sheets(data: bytes) -> list[Sheet]:
 
 
 def _load_sheet(workbook: Any, name: str, details: SheetDetails) -> Sheet:
-    from python_calamine import MergedCellsNotSupported
-
     try:
         sheet = workbook.get_sheet_by_name(name, load_merged_cells=True)
     except MergedCellsNotSupported:  # an ODS file, whose merged cells `details` already has
@@ -161,8 +164,6 @@ def _main() -> int:
     resource.setrlimit(resource.RLIMIT_AS, (MEMORY_BYTES_MAX, MEMORY_BYTES_MAX))
     resource.setrlimit(resource.RLIMIT_CPU, (PROCESSOR_S_MAX, PROCESSOR_S_MAX))
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
-    from python_calamine import CalamineError
-
     try:
         sys.stdout.buffer.write(msgpack.packb(_visible_sheets(sys.stdin.buffer.read())))
     except CalamineError as error:

@@ -15,6 +15,9 @@ from typing import Final
 from xml.etree.ElementTree import ParseError, fromstring
 from zipfile import ZIP_DEFLATED, BadZipFile, ZipFile
 
+lazy from xlsxwriter import Workbook
+lazy from xlsxwriter.exceptions import XlsxInputError
+
 from ops.lists.files.diagnostics import Diagnostic, InvalidImportFile
 from ops.lists.files.sheet_xml import column_index, xlsx_sheet_files
 from ops.lists.files.tables import Row, Table
@@ -170,9 +173,6 @@ def _column_letters(column: int) -> str:
 
 def values_as_xlsx(tables: Sequence[Table]) -> tuple[bytes, Sequence[str]]:
     """Return a workbook with the values of these sheets, and its sheet names. XLSX allows fewer names than ODS."""
-    from xlsxwriter import Workbook
-    from xlsxwriter.exceptions import XlsxInputError
-
     file = BytesIO()
     with Workbook(file, {"in_memory": True}) as workbook:
         for table in tables:

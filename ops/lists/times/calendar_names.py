@@ -11,6 +11,8 @@ from itertools import groupby
 from typing import Any, Final, NamedTuple
 from unicodedata import category, normalize
 
+lazy from babel.localedata import resolve_locale_filename
+
 from es.name_validation import fold_for_search
 
 BUILT_IN_DAYS: Final = {
@@ -108,8 +110,6 @@ BUILT_IN: Final = {
 @cache
 def load_all_languages() -> Sequence[Language]:
     """Load the day and month names of all supported languages."""
-    from babel.localedata import resolve_locale_filename
-
     languages = []
     for code in _LOCALES.split():
         # Babel's own loader would keep each complete locale in memory for the life of the process.

@@ -4,7 +4,6 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cache
-from typing import TYPE_CHECKING
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
@@ -24,10 +23,12 @@ from projections.rooms.domain.headcount import with_headcount
 from projections.rooms.domain.requirements import EVENTS_PROGRAM, DatedSpan, Requirements
 from projections.rooms.domain.taken_dates import Substitute
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
-
-if TYPE_CHECKING:
-    from ops.services.terms.years import Year
-    from projections.rooms.history.store import RequestHistory
+lazy from nodes.rooms.configured_machine import configured_calendars
+lazy from ops.lists.times.time_parser import starts_with_time
+lazy from ops.services.bookings.term_choice import choose_term
+lazy from ops.services.terms.term_dates import find_term_calendar
+lazy from ops.services.terms.years import Year
+lazy from projections.rooms.history.store import RequestHistory
 
 
 @dataclass(kw_only=True)
@@ -131,8 +132,6 @@ def resolve_term(read_history: ReadHistory, config: ClusterConfig, booking: NewB
         history = read_history()
     except OperationError:  # without a log on this machine, the other terms are not known
         return default_term
-    from ops.services.bookings.term_choice import choose_term  # slow to import
-
     term, year, remedy = choose_term(history, config, booking, default_term)
     if year is not None:
         # Report other errors first, so that no year is opened for a booking that then fails.
@@ -169,8 +168,6 @@ def _build_requirements(
 ) -> tuple[Requirements, tuple[Note, ...]]:
     values, weeks, notes = fields.values, fields.weeks or 0, []
     if (when := values.pop("when", None)) is not None:
-        from ops.lists.times.time_parser import starts_with_time  # slow to import
-
         if days.start and days.start == days.end and starts_with_time(when):
             when = f"{days.start} {when}"
             days = DayRange()
@@ -200,9 +197,6 @@ def _build_requirements(
 
 
 def _find_calendar(history: RequestHistory, config: ClusterConfig, term: str) -> TermCalendar | None:
-    from nodes.rooms.configured_machine import configured_calendars
-    from ops.services.terms.term_dates import find_term_calendar
-
     calendars = configured_calendars(config)
     if term not in (*history.terms, *calendars, *config.configured_terms):
         raise NotFound("term", "invalid_input.no_term", {"term": term})

@@ -20,6 +20,9 @@ from projections.rooms.domain.meeting_times import (
 )
 from projections.rooms.domain.requirements import DatedSpan, dated_span_text, parse_dated_span
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
+lazy from ops.lists.times import single_date
+lazy from ops.lists.times.single_date import has_dated_meetings
+lazy from ops.lists.times.time_parser import MeetingTimeParser, TimeParseError
 
 
 def parse_weeks(text: str | None) -> Weeks | None:
@@ -34,8 +37,6 @@ def parse_hours(field: str, text: str | None) -> Hours:
     """Parse weekly meeting times, such as `Mo We 8-10`. Raises InvalidInput."""
     if text is None:
         return ()
-    from ops.lists.times.time_parser import MeetingTimeParser, TimeParseError
-
     try:
         return MeetingTimeParser([text]).read(text)
     except TimeParseError as error:
@@ -60,8 +61,6 @@ def has_dates(text: str) -> bool:
     with suppress(InvalidInput):
         if not text or parse_hours("when", text):
             return False
-    from ops.lists.times.single_date import has_dated_meetings
-
     return has_dated_meetings(text)
 
 
@@ -72,9 +71,6 @@ def parse_dates(text: str, weeks: Weeks, read_calendar: Callable[[], TermCalenda
     """
     if not has_dates(text):
         return ()
-    from ops.lists.times import single_date
-    from ops.lists.times.time_parser import TimeParseError
-
     if weeks:
         raise InvalidInput("weeks", "invalid_input.weeks_with_dates")
     try:

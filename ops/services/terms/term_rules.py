@@ -14,6 +14,7 @@ from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, Hours, fo
 from projections.rooms.domain.term_rules import EVERYONE, FACULTIES, OPERATORS, TermRules, matches_any_name
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.years import is_year
+lazy from ops.lists.times.time_parser import MeetingTimeParser, TimeParseError
 
 _FIRST_RULES: Final = TermRules(lock_past=True)
 _END_AT_MIDNIGHT: Final = re.compile(
@@ -110,8 +111,6 @@ def parse_opening_hours(text: str) -> Hours:
 
     An empty text or `any` means no limit.
     """
-    from ops.lists.times.time_parser import MeetingTimeParser, TimeParseError  # slow to import
-
     if text.strip().lower() in ("", "any"):
         return ()
     text = _END_AT_MIDNIGHT.sub("-24:00", text)

@@ -13,6 +13,7 @@ from ops.web.forked_workers import ForkedWorkerPool
 from projections.rooms.directory.grants import PERSON
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.personal_bookings import personal_bookings
+lazy from ops.services.calendars.calendar_files import render_feed_calendar
 
 MEDIA_TYPE: Final = "text/calendar"
 _TAGS_MAX: Final = 4_096
@@ -59,8 +60,6 @@ class FeedCache:
         return self._history.seq, _entity_tag(terms, feed.name, self._university)
 
     def _render_feed(self, feed: AccessGrant) -> tuple[str, bytes]:
-        from ops.services.calendars.calendar_files import render_feed_calendar
-
         terms = select_feed_sections(self._history, feed.subject, feed.name)
         subject = "Aulario" if feed.subject == PERSON else feed.name  # no feed reveals an account
         content = render_feed_calendar(terms, calendar_title(self._university, subject))

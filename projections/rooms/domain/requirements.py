@@ -22,6 +22,7 @@ from projections.rooms.domain.meeting_times import (
 )
 from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.domain.tuple_compatibility import added_fields, all_fields
+lazy from es.machine import UnknownEvent
 
 NO_SUCH_ROOM: Final = "NO_SUCH_ROOM"
 """The code of a denial because no room of the term meets the requirements, even if all were free."""
@@ -141,8 +142,6 @@ class Requirements(NamedTuple):
     def from_stored(values: tuple[Any, ...]) -> Requirements:
         """Reverse `to_stored`. Raises UnknownEvent for fields of a newer release, which must not be ignored."""
         if len(values) > len(_DEFAULTS):
-            from es.machine import UnknownEvent  # clients do not otherwise need the kernel
-
             raise UnknownEvent(f"a request has {len(values)} fields; this release supports {len(_DEFAULTS)}")
         return Requirements(*values)
 

@@ -4,7 +4,7 @@ from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from datetime import date, timedelta
 from functools import cached_property
 from itertools import product
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.date_scope import DateScope
@@ -22,9 +22,7 @@ from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, RequestHistory
 from projections.rooms.queries.upcoming import upcoming_placements, upcoming_times
-
-if TYPE_CHECKING:
-    from projections.rooms.commands import PlacementChange
+lazy from projections.rooms.commands import PlacementChange
 
 
 @added_fields("released_seq")
@@ -292,8 +290,6 @@ class PlacementQuery:
 
         This includes joined rooms that contain them. Raises ValueError for an unknown room.
         """
-        from projections.rooms.commands import PlacementChange  # slow to import, and readers need no commands
-
         catalog = self._catalog
         mask = catalog.mask(map(catalog.ids.index, rooms))
         affected_rooms = {room for room, bits in zip(catalog.ids, catalog.bits, strict=True) if bits & mask}

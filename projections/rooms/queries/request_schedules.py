@@ -3,20 +3,18 @@
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from datetime import date
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import requested_times
+from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import CLOSED, RequestHistory
 from projections.rooms.queries.placements import PlacementQuery, RoomClosure
 from projections.rooms.queries.room_uses import occupants
 from projections.rooms.queries.upcoming import upcoming_placements, upcoming_times
-
-if TYPE_CHECKING:  # at run time, `Booking` in this module is the released name of `BookedTimes`
-    from projections.rooms.history.booking import Booking, BookingStep
 
 
 class Schedule(NamedTuple):

@@ -6,6 +6,10 @@ exceptions.
 
 import pytest
 
+lazy from tests.replay.every_test.caches import CacheCheck
+lazy from tests.replay.every_test.decisions import DecisionCheck
+lazy from tests.replay.every_test.logs import LogCheck
+
 
 def pytest_addoption(parser):
     parser.addoption(
@@ -24,11 +28,6 @@ def pytest_configure(config):
 
 class ReplayChecks:
     def __init__(self, patch):
-        # These import the whole application, which a run without the option may not need.
-        from tests.replay.every_test.caches import CacheCheck
-        from tests.replay.every_test.decisions import DecisionCheck
-        from tests.replay.every_test.logs import LogCheck
-
         self._checks = DecisionCheck(patch), LogCheck(patch), CacheCheck(patch)
 
     @pytest.hookimpl(tryfirst=True)

@@ -10,6 +10,7 @@ from ops.commands.terminal.options import DATE, NAME, cluster_options
 from ops.commands.terminal.output import output_option
 from ops.config.cluster_options import ClusterOptions
 from ops.text.output_formats import JSON, TABLE
+lazy from ops.commands.rooms.bookings.amend_request import amend_request
 
 
 @click.command()
@@ -49,7 +50,4 @@ def change(change_id: str, cluster: ClusterOptions, output: str, **options: Any)
       aulario change 7f3b9c04 --on 2037-10-21 --restore
       aulario change 7f3b9c04 --on 2037-10-28 --account eva@example.edu
     """
-    # This is slow to import, and `aulario request` loads this module.
-    from ops.commands.rooms.bookings.amend_request import amend_request
-
     amend_request(change, change_id, options, cluster, output)

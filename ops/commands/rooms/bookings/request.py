@@ -56,6 +56,13 @@ from projections.rooms.commands import ACCEPTED, DENIED, UNAVAILABLE
 from projections.rooms.domain.headcount import headcount_as_seats
 from projections.rooms.domain.meeting_times import hour_texts
 from projections.rooms.domain.requirements import ANY, WHOLE_TERM, Requirements, dated_span_text
+lazy from ops.commands.rooms.bookings.denial import explain_denial
+lazy from ops.commands.rooms.bookings.proposal_prompt import review_proposal
+lazy from ops.commands.rooms.bookings.year_prompt import open_year_or_refuse
+lazy from ops.commands.rooms.options.term_dates import read_calendar
+lazy from ops.text.amendments import summarize_meetings
+lazy from ops.text.instructors import clashes_in_words
+lazy from projections.rooms.queries.clashes import clashes_of_booking
 
 EXIT_CODES = {ACCEPTED: OK, UNAVAILABLE: UNREACHABLE, UNKNOWN: UNREACHABLE}
 
@@ -169,8 +176,6 @@ def _plan_request(
     try:
         plan = plan_booking(lambda: local_log(cluster).current(), config, actor, booking)
     except DatesOutsideTerms as refusal:
-        from ops.commands.rooms.bookings.year_prompt import open_year_or_refuse  # slow to import
-
         sender = Sender.for_command(config)
         _require_faculty(sender, booking.faculty)
         open_year_or_refuse(cluster, sender, refusal, agreed=opens_year)
@@ -195,8 +200,6 @@ def _submit_request(
     """
     faculty_id = booking.faculty
     chosen_term = request.term if booking.term is None else None
-    if review:
-        from ops.commands.rooms.bookings.proposal_prompt import review_proposal
     cluster_flags = cluster.cluster_flag
     sender = Sender.for_command(config)
     check_name = partial(refuse_similar_name, cluster, config, faculty_id)
@@ -257,9 +260,6 @@ def _submit_request(
 
 
 def _print_clashes(cluster: ClusterOptions, faculty_id: int, response: Res) -> None:
-    from ops.text.instructors import clashes_in_words
-    from projections.rooms.queries.clashes import clashes_of_booking  # slow to import
-
     if history := local_log(cluster).after(response.receipt):
         for booking in history.bookings_with_id(response.transaction_id, faculty_id)[-1:]:
             for text in clashes_in_words(clashes_of_booking(history, booking, today()), get_translations("en")):
@@ -277,10 +277,6 @@ def _describe_booked_dates(cluster: ClusterOptions, request: ProgramRequest, res
     requirements = response.fit or ANY
     if response.status != ACCEPTED or not (requirements.weeks or requirements.schedule or requirements.first):
         return ""
-    from ops.commands.rooms.options.term_dates import read_calendar
-    from ops.text.amendments import summarize_meetings
-    from ops.text.translations import get_translations
-
     # The result must be printed even if there is no readable log, or the user will not wait for a long one.
     with suppress(OperationError, LogError, OSError, KeyboardInterrupt):
         times = booked_times(requirements, read_calendar(cluster, local_log(cluster).stored(), request.term))
@@ -291,10 +287,6 @@ def _describe_booked_dates(cluster: ClusterOptions, request: ProgramRequest, res
 def _denial_lines(cluster: ClusterOptions, faculty_id: int, request: ProgramRequest, response: Res) -> Iterable[str]:
     if response.status != DENIED:
         return ()
-    from ops.commands.rooms.bookings.denial import (
-        explain_denial,  # reading a log is slow to import, and most requests need none
-    )
-
     return explain_denial(cluster, faculty_id, request, response)
 
 

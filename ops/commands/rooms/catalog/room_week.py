@@ -55,6 +55,7 @@ from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.room_uses import uses_in_other_terms
 from projections.rooms.queries.timetable import program_names, weekly_timetable
 from projections.rooms.queries.upcoming import today_if_running
+lazy from ops.services.calendars.calendar_files import render_dated_calendar, render_weekly_calendar
 
 
 def _add_optional_room_argument[Command: Callable[..., Any]](command: Command) -> Command:
@@ -165,8 +166,6 @@ def _build_calendar_file(
     **filters: str | None,
 ) -> bytes:
     """Return the calendar file for a room, building or program: weekly if `first` and `last` are given."""
-    from ops.services.calendars.calendar_files import render_dated_calendar, render_weekly_calendar
-
     if (first is None) != (last is None) or (first and last and first > last):
         raise click.UsageError("give both days, the earlier one first: --from 2026-08-03 --to 2026-11-28")
     history = listed_history(cluster, log_point)

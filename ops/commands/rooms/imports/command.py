@@ -2,7 +2,8 @@
 
 import sys
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
+lazy from decimal import Decimal
 
 import click
 
@@ -23,16 +24,13 @@ from ops.commands.terminal.options import (
 from ops.commands.terminal.output import output_option
 from ops.config.cluster_options import ClusterOptions
 from ops.text.output_formats import JSON, TABLE
-
-if TYPE_CHECKING:
-    from decimal import Decimal
+lazy from ops.commands.rooms.imports.request_file import import_request_file
+lazy from ops.services.imports.release_limit import parse_release_limit
 
 
 def _parse_release_limit(_context: click.Context, _option: click.Parameter, text: str | None) -> Decimal | None:
     if text is None:
         return None
-    from ops.services.imports.release_limit import parse_release_limit  # slow to import
-
     try:
         return parse_release_limit(text)
     except ValueError as error:
@@ -124,9 +122,7 @@ def import_file(
       aulario import courses.csv --faculty 1 --release-missing --move
       aulario import courses.csv --faculty 1 --release-missing --release-limit 25% --yes
     """
-    # Imported here because it is slow, and `aulario request` loads this module.
+    # The importer is large, so garbage collection would slow down its lazy import.
     if (module := "ops.commands.rooms.imports.request_file") not in sys.modules:
         import_and_freeze(module)
-    from ops.commands.rooms.imports.request_file import import_request_file
-
     import_request_file(file, cluster, term, faculty_id, FileOptions(**options), output)

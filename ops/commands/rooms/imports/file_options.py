@@ -1,13 +1,16 @@
 """The options of `aulario import`, in a module that loads quickly."""
 
 from datetime import datetime
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
+lazy from decimal import Decimal
 
-if TYPE_CHECKING:
-    from decimal import Decimal
+lazy from ops.lists.answers.meanings import ValueMeaning
+lazy from ops.lists.times.week_numbering import WeekNumbering
 
-    from ops.lists.answers.meanings import ValueMeaning
-    from ops.lists.times.week_numbering import WeekNumbering
+# A NamedTuple evaluates its annotations, which would run the lazy imports. It does not look inside these aliases.
+type _Meanings = tuple[ValueMeaning, ...]
+type _Percentage = Decimal
+type _WeekNumbers = WeekNumbering
 
 
 class FileOptions(NamedTuple):
@@ -31,12 +34,12 @@ class FileOptions(NamedTuple):
     add_faculties: bool
     confirmed_faculties: tuple[str, ...]
     yes: bool
-    meanings: tuple[ValueMeaning, ...]
+    meanings: _Meanings
     roles: tuple[tuple[str, str], ...]
     keep_columns: bool
     forget_answers: bool
     show_all: bool
     is_dry_run: bool
-    release_limit: Decimal | None = None
+    release_limit: _Percentage | None = None
     spread: bool = False
-    week_numbers: WeekNumbering | None = None
+    week_numbers: _WeekNumbers | None = None

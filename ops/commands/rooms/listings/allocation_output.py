@@ -40,6 +40,7 @@ from projections.rooms.queries.request_schedules import (
     past_placements_of,
     schedule_of_booking,
 )
+lazy from ops.text.timeline import step_in_words
 
 _NOT_PRINTED_AS_IS: Final = ("also", "placements", "request", "requirements", "person", "ended_by_person")
 FIELDS: Final = tuple(name for name in Allocation.__dataclass_fields__ if name not in _NOT_PRINTED_AS_IS)
@@ -335,8 +336,6 @@ def _allocation_row(allocation: Allocation) -> dict[str, Any]:
 
 
 def _change_row(change: AllocationChange, step: BookingStep, regroupings: Sequence[str]) -> dict[str, Any]:
-    from ops.text.timeline import step_in_words  # slow to import, and needed only for changes
-
     # The author moved the booking, and a narrow terminal shows only the first phrases.
     phrases = step_in_words(step, get_translations("en"), moves_first=change.change == MOVED)
     what = "; ".join(phrases)

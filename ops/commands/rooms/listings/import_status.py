@@ -8,6 +8,7 @@ from ops.config.cluster_options import ClusterOptions
 from ops.text.formatting import printable_text
 from ops.text.translations import get_translations
 from projections.rooms.history.store import RequestHistory
+lazy from ops.services.imports.status_lines import list_import_lines
 
 
 def print_import_lines(
@@ -16,8 +17,6 @@ def print_import_lines(
     """Print nothing for a log that was given by its directory, which may be a backup."""
     if cluster.data_dir is not None or (config := find_config_for_log(cluster, history)) is None:
         return
-    from ops.services.imports.status_lines import list_import_lines  # slow to import, and only tables need it
-
     translate = get_translations("en")
     lines = list_import_lines(config, history, translate, () if faculty_id is None else (faculty_id,), term)
     if lines:

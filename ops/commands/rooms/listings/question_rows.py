@@ -9,6 +9,8 @@ from projections.rooms.domain.meeting_times import hour_texts
 from projections.rooms.domain.moment import Moment
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.overview import Overview
+lazy from ops.services.imports.question_summaries import QuestionDescriber
+lazy from ops.services.imports.questions import coming_rooms, open_questions
 
 ROW_NOT_APPLIED: Final = "row_not_applied"
 
@@ -20,10 +22,6 @@ def question_rows(
     bookings = history.revised_bookings(overview.term) if overview.term in history.terms else []
     if not any(booking.has_question for booking in bookings):
         return
-    # These are slow to import, and most terms have no question.
-    from ops.services.imports.question_summaries import QuestionDescriber
-    from ops.services.imports.questions import coming_rooms, open_questions
-
     now = current_moment()
     if now.day != overview.today:
         now = Moment(overview.today, 0)

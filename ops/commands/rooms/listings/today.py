@@ -40,6 +40,7 @@ from projections.rooms.queries.availability import Availability, DayAvailability
 from projections.rooms.queries.overview import Overview, empty_overview, overview_of, terms_on
 from projections.rooms.queries.pending_decisions import CLOSED_ROOM, PendingSection
 from projections.rooms.queries.term_order import upcoming_terms, upcoming_years
+lazy from ops.services.bookings.swaps import find_swap_for_crowded
 
 COLUMNS: Final = (
     "kind", "section", "seats", "hours", "room", "room_seats", "larger_room", "first", "last", "faculty_id",
@@ -211,11 +212,8 @@ def _section_fields(
     history: RequestHistory, overview: Overview, section: PendingSection, translate: Translations
 ) -> dict[str, Any]:
     detail = section_problem_in_words(section, translate)
-    if section.room is not None:
-        from ops.services.bookings.swaps import find_swap_for_crowded  # slow to import
-
-        if swap := find_swap_for_crowded(history, overview, section):
-            detail += f" {swap_in_words(swap.other.name, swap.room, translate)}"
+    if section.room is not None and (swap := find_swap_for_crowded(history, overview, section)):
+        detail += f" {swap_in_words(swap.other.name, swap.room, translate)}"
     return _date_range_fields(section.when, overview.today) | {
         "kind": section.kind,
         "section": section.name,

@@ -5,6 +5,10 @@ from typing import Any
 
 import click
 
+lazy from ops.lists.answers import meanings
+lazy from ops.lists.request_rows import SECTIONS
+lazy from ops.lists.tables.columns import ROOMS
+
 
 def answer_options[Command: Callable[..., Any]](*, for_rooms: bool) -> Callable[[Command], Command]:
     """Add the options to a command that reads a list of rooms or of requests, as `roles` and `meanings`."""
@@ -12,11 +16,6 @@ def answer_options[Command: Callable[..., Any]](*, for_rooms: bool) -> Callable[
     def parse(_context: click.Context, option: click.Parameter, texts: tuple[str, ...]) -> tuple[Any, ...]:
         if not texts:
             return ()
-        # Imported here, because `aulario request` has these options too and must start quickly.
-        from ops.lists.answers import meanings
-        from ops.lists.request_rows import SECTIONS
-        from ops.lists.tables.columns import ROOMS
-
         roles, kinds = (
             (ROOMS.roles, meanings.ROOM_MEANINGS) if for_rooms else (SECTIONS.roles, meanings.REQUEST_MEANINGS)
         )

@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import redirect_stdout, suppress
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, NoReturn
+from typing import Any, Final, NoReturn
 
 import click
 
@@ -37,10 +37,7 @@ from ops.lists.tables.table_detection import ALL_SHEETS
 from ops.services.logged_settings import current_configuration
 from ops.text.formatting import format_count, printable_text
 from projections.rooms.domain.catalog import CLASSROOM, KINDS, LAB, Room
-
-if TYPE_CHECKING:
-    from ops.lists.requests import RequestImport  # loads the planner, which a room list does not need
-
+lazy from ops.lists.requests import RequestImport
 
 _REMEDIES: Final = {
     "hidden": "unhide the rows to include them",

@@ -1,13 +1,10 @@
 """Internal: refuse a `--faculty` that the cluster does not have, because it is probably mistyped."""
 
-from typing import TYPE_CHECKING
-
 from nodes.config.cluster import ClusterConfig, ConfigError
 from ops.config.cluster_options import ClusterOptions
 from ops.errors import USAGE, ErrorKind, OperationError
-
-if TYPE_CHECKING:
-    from projections.rooms.history.store import RequestHistory
+lazy from ops.services.logged_settings import current_configuration
+lazy from projections.rooms.history.store import RequestHistory
 
 
 def require_current_faculty(faculty_id: int | None, config: ClusterConfig, kind: ErrorKind = USAGE) -> None:
@@ -22,8 +19,6 @@ def require_known_faculty(
     """Like `require_current_faculty`, but also accept a former faculty that has requests in the log."""
     if faculty_id is None or faculty_id in history.faculties:
         return
-    from ops.services.logged_settings import current_configuration  # slow to import, and rarely needed
-
     try:
         config = current_configuration(cluster)
     except ConfigError, OperationError, PermissionError:

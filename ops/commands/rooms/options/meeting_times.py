@@ -10,6 +10,8 @@ from ops.services.plans import Note
 from projections.rooms.domain.meeting_times import Hours, Weeks, restrict_to_weeks
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import Requirements
+lazy from ops.commands.log.queries import longest_history
+lazy from ops.commands.rooms.options.term_dates import read_calendar
 
 
 def print_notes(notes: Iterable[Note]) -> None:
@@ -27,9 +29,6 @@ def parse_hours_option(text: str | None, weeks: Weeks = 0, *, field: str = "when
 
 def parse_times_option(text: str | None, weeks: Weeks, cluster: ClusterOptions, term: str | None) -> Hours:
     """Parse `--when` into the format of `Requirements.times`. Dates need a log on this machine."""
-    from ops.commands.log.queries import longest_history  # slow to import
-    from ops.commands.rooms.options.term_dates import read_calendar
-
     calendar = cache(lambda: read_calendar(cluster, longest_history(cluster), term))
     if dates := parse_dates(text or "", weeks, calendar):
         print_notes([describe_dates(dates)])

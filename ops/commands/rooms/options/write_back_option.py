@@ -5,7 +5,7 @@ from collections.abc import Callable, Sequence
 from datetime import date
 from functools import update_wrapper
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 import click
 
@@ -18,15 +18,22 @@ from ops.text.formatting import format_count, printable_text
 from ops.text.output_formats import TABLE
 from ops.text.translations import get_translations
 from projections.rooms.history.store import RequestHistory
-
-if TYPE_CHECKING:
-    from ops.lists.times.week_numbering import WeekNumbering
+lazy from ops.commands.rooms.options.import_files import print_warnings, refuse_file
+lazy from ops.lists.files.diagnostics import InvalidImportFile
+lazy from ops.lists.files.tables import read_content
+lazy from ops.lists.times.week_numbering import WeekNumbering
+lazy from ops.services.imports.list_reader import ReadOptions
+lazy from ops.services.imports.row_matching import TermRequests
+lazy from ops.services.imports.write_back import copy_file_with_rooms
 
 _CONVERSIONS: Final = {
     "xlsx": "the copy is an XLSX file with only the values of the visible sheets; to keep formats and formulas, save "
     "the original as XLSX",
     "utf-8": "the copy is encoded in UTF-8, because the file's encoding cannot hold the added text",
 }
+
+type _WeekNumbers = WeekNumbering
+"""A NamedTuple evaluates its annotations, which would run the lazy import. It does not look inside an alias."""
 
 
 class WriteBackOptions(NamedTuple):
@@ -37,7 +44,7 @@ class WriteBackOptions(NamedTuple):
     sheets: Sequence[str]
     first_day: date | None
     duration: int | None
-    week_numbers: WeekNumbering | None = None
+    week_numbers: _WeekNumbers | None = None
 
     def check(self, allocation_filter: AllocationFilter, output: str) -> None:
         """Raise click.UsageError if the options contradict each other."""
@@ -91,14 +98,6 @@ def print_file_with_rooms(
     at: LogPoint | None,
 ) -> None:
     """Write the copy to stdout, and a summary to stderr. Raise OperationError."""
-    # Imported here, so that listing allocations does not load the importer.
-    from ops.commands.rooms.options.import_files import print_warnings, refuse_file
-    from ops.lists.files.diagnostics import InvalidImportFile
-    from ops.lists.files.tables import read_content
-    from ops.services.imports.list_reader import ReadOptions
-    from ops.services.imports.row_matching import TermRequests
-    from ops.services.imports.write_back import copy_file_with_rooms
-
     assert into.path is not None
     term = allocation_filter.term or default_term(cluster, history)
     config = find_config_for_log(cluster, history)

@@ -35,6 +35,7 @@ from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.timetable import Meeting, meeting_dates, weekly_timetable
 from projections.rooms.queries.upcoming import today_if_running
 from projections.rooms.queries.visibility import Reader
+lazy from ops.services.calendars.calendar_files import render_dated_calendar
 
 _CACHED_MAX: Final = 8
 
@@ -168,8 +169,6 @@ async def get_calendar(call: Call, parameters: CalendarQuery) -> Response:
         raise ApiError(409, f"term {term.name} has no dates; set them with `aulario term dates`", field="term")
 
     def render_calendar() -> bytes:
-        from ops.services.calendars.calendar_files import render_dated_calendar
-
         sections = TermSections(term.calendar, ())
         if term.is_opened:
             sections = select_sections(api.history, term.name, **filters._asdict())

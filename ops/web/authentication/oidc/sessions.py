@@ -10,7 +10,7 @@ import secrets
 import time
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from itsdangerous import BadData, URLSafeTimedSerializer
 
@@ -36,9 +36,7 @@ from ops.web.authentication.oidc.job import SignInJob
 from ops.web.authentication.roles import RoleResolver
 from ops.web.authentication.user import BLOCKED, NO_ROLE, OTHER_SUBJECT, OidcSession, SignedInUser
 from projections.rooms.directory.format_levels import POSITIONS_LEVEL
-
-if TYPE_CHECKING:
-    from ops.web.authentication.oidc.provider import ProviderClient
+lazy from ops.web.authentication.oidc.provider import ProviderClient
 
 COOKIE_PREFIX: Final = "oidc1_"
 _REMEMBERED_SESSIONS_MAX: Final = 1_000
@@ -133,8 +131,6 @@ class OidcSessions:
     # -- what signing in needs; these methods raise SignInUnavailable
 
     def provider(self) -> ProviderClient:
-        from ops.web.authentication.oidc.provider import ProviderClient
-
         settings = self._require_settings()
         secret = self._read_client_secret()
         if self._provider is None or (self._provider.settings, self._provider.client_secret) != (settings, secret):

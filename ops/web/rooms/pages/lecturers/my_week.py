@@ -34,6 +34,7 @@ from projections.rooms.directory.grants import PERSON
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.personal_bookings import personal_bookings
+lazy from ops.services.calendars.calendar_files import render_dated_calendar
 
 PATH: Final = "/mi-semana"
 SUBSCRIPTION_PATH: Final = f"{PATH}/calendario"
@@ -92,8 +93,6 @@ def build_routes(history: RequestHistory) -> Sequence[PageRoute]:
 
     @run_download_in_worker
     def download_calendar(request: Request) -> Response:
-        from ops.services.calendars.calendar_files import render_dated_calendar  # slow to import
-
         content = render_dated_calendar(select_feed_sections(history, PERSON, _require_account(request)))
         return attachment_response("aulario.ics", content, MEDIA_TYPE)
 

@@ -40,6 +40,7 @@ from ops.web.views.downloads import attachment_response
 from ops.web.views.feed_cache import MEDIA_TYPE, FeedCache, preload_calendar_library
 from ops.web.views.room_map import RoomMapBuilder, room_map_for_request
 from projections.rooms.domain.term_calendar import InvalidDates
+lazy from ops.services.calendars.calendar_files import render_dated_calendar, render_weekly_calendar
 
 PATH: Final = "/aulas/calendario"
 DOWNLOAD: Final = "/aulas/semana.ics"
@@ -117,8 +118,6 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, university:
         return await get_site_context(request).download_workers.render_in_worker(partial(render_calendar_file, request))
 
     def render_calendar_file(request: Request) -> Response:
-        from ops.services.calendars.calendar_files import render_dated_calendar, render_weekly_calendar
-
         selection = read_selection(request)
         date_texts = [request.query_params.get(key, "") for key in ("desde", "hasta")]
         days = None

@@ -27,6 +27,7 @@ from ops.web.views.schedule_context import requested_day, requested_term
 from ops.web.views.timetable_address import requested_subject
 from ops.web.views.versioned_cache import NO_CACHE, VersionedCache
 from projections.rooms.history.store import RequestHistory
+lazy from ops.services.calendars.calendar_files import render_subscription
 
 _KINDS: Final = {links.ROOM: ROOM, links.PROGRAM: PROGRAM, links.SECTION: SECTION}
 _EVENT_BYTES: Final = 400
@@ -55,8 +56,6 @@ def render_calendar_file(
 
     Raises a 404 if none of the subjects exists.
     """
-    from ops.services.calendars.calendar_files import render_subscription  # slow to import
-
     if (subject := requested_subject(request, _KINDS)) is None:
         raise HTTPException(404)
     parameter, names = subject
