@@ -1,6 +1,6 @@
 """Certificates for tests of HTTPS, issued by one throwaway authority.
 
-Since Python 3.13, the default context requires key identifiers, and an authority's key usage and critical constraints.
+Python's default context requires key identifiers, and an authority's key usage and critical constraints.
 """
 
 import ssl

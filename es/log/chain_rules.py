@@ -1,7 +1,6 @@
 """Chain validation shared by all log implementations."""
 
 from collections.abc import Mapping, Sequence
-from types import MappingProxyType
 from typing import NamedTuple
 
 from es.codec import Batch, new_tuple
@@ -43,7 +42,7 @@ class CachedLogState(NamedTuple):
 
     head: LogHead = EMPTY
     commit_seq: int = 0
-    records: Mapping[str, bytes] = MappingProxyType({})
+    records: Mapping[str, bytes] = frozendict()
 
     def after_write(self, write: LogWrite, kept: LogHead) -> CachedLogState:
         """Return the cached state as it will be after `write`.

@@ -74,7 +74,7 @@ _key = struct.Struct(">Q")
 def has_log(directory: Path) -> bool:
     """Return whether a directory holds a log. Raise PermissionError if access to it is denied."""
     try:
-        (directory / DATA_FILE).stat()  # since Python 3.14, `exists` also returns False if access is denied
+        (directory / DATA_FILE).stat()  # `exists` would also return False if access is denied
     except FileNotFoundError, NotADirectoryError:
         return False
     return True

@@ -85,13 +85,13 @@ class Panel(NamedTuple):
     limits: tuple[Limit, ...] = (Limit(None, NEUTRAL),)
     kind: Kind = Kind.LINES
     width: int = 12
-    states: Mapping[int, State] = {}
+    states: Mapping[int, State] = frozendict()
     no_data: str = NOT_SCRAPED
     ranked: bool = False
-    colors: Mapping[str, str] = {}
+    colors: Mapping[str, str] = frozendict()
     worst: Literal["max", "min"] = "max"
     log_scale: bool = False
-    label_columns: Mapping[str, str] = {}
+    label_columns: Mapping[str, str] = frozendict()
     height: int = 7
     is_estimate: bool = False
 
@@ -117,7 +117,7 @@ class Board(NamedTuple):
     clusters: str
     overview: tuple[Panel, ...]
     rows: tuple[Row, ...]
-    variables: Mapping[str, str] = {}
+    variables: Mapping[str, str] = frozendict()
     cluster_variable: str = "cluster"
 
 

@@ -27,7 +27,6 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from socket import SHUT_RDWR, SO_REUSEADDR, SOL_SOCKET
 from socket import socket as tcp_socket
 from threading import BoundedSemaphore, Lock, Thread
-from types import MappingProxyType
 from typing import Any
 from urllib.parse import parse_qs, urlsplit
 
@@ -137,7 +136,7 @@ class HttpExporter:
         live: Callable[[], bool] = _always_true,
         primary: Callable[[], bool] = _always_false,
         backup: Callable[[int | None], bool] = _never_a_backup,
-        documents: Mapping[str, Callable[[], bytes]] = MappingProxyType({}),
+        documents: Mapping[str, Callable[[], bytes]] = frozendict(),
         jobs: Jobs | None = None,
     ) -> None:
         self._jobs = jobs
@@ -273,7 +272,7 @@ def _make_handler_class(exporter: HttpExporter) -> type[BaseHTTPRequestHandler]:
             self.do_GET()
 
         def _respond(
-            self, status: HTTPStatus, content_type: str, body: bytes, headers: Mapping[str, str] = MappingProxyType({})
+            self, status: HTTPStatus, content_type: str, body: bytes, headers: Mapping[str, str] = frozendict()
         ) -> None:
             self.send_response(status)
             for name, value in headers.items():

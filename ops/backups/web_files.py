@@ -7,6 +7,7 @@ names and principals of the tokens.
 from collections.abc import Callable
 from contextlib import closing
 from functools import partial
+from itertools import batched
 from pathlib import Path
 from typing import Annotated, Final, Literal, NamedTuple
 
@@ -149,8 +150,8 @@ def restore_grants(web: WebBackup | None, target: Path, config: ClusterConfig, d
     changes: list[DirectoryChange] = []
     if restored.is_active:
         ending_ids = sorted((others.keys() | revoked) - restored.revoked.keys())
-        for start in range(0, len(ending_ids), REVOKED_AT_ONCE_MAX):
-            changes.append(GrantsRevoked(tuple(ending_ids[start : start + REVOKED_AT_ONCE_MAX]), _RESTORED))
+        for ids in batched(ending_ids, REVOKED_AT_ONCE_MAX):
+            changes.append(GrantsRevoked(ids, _RESTORED))
         changes += [KeyRevoked(*key) for key in sorted(latest.revoked_keys - restored.revoked_keys)]
     # The backup's machine may have allowed a key that was revoked on another machine.
     for key in AllowList(config.keys).all():
@@ -191,9 +192,9 @@ def _read_directory_and_withdrawals(data: Path, latest: Directory) -> tuple[Dire
 def _append_events(data: Path, events: list[Event]) -> None:
     """Append the events to a log that no server has opened yet, so that no interface ever sees the earlier state."""
     with closing(LmdbLog.open(data)) as log:
-        for start in range(0, len(events), _EVENTS_PER_BATCH):
+        for chunk in batched(events, _EVENTS_PER_BATCH):
             head = log.head()
             # The log's time must not advance: the next primary extends pending proposals by the time since.
             batch = BatchBuilder(head.epoch, head.seq + 1, head.hash, head.ts_us)
-            batch.add_all(NAME, events[start : start + _EVENTS_PER_BATCH])
+            batch.add_all(NAME, chunk)
             append_committed_batches(log, iter([batch.seal()]))

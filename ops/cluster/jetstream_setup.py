@@ -8,7 +8,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterable
-from itertools import islice
+from itertools import batched
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -214,9 +214,8 @@ async def _append_batches(stream: LogStream, position: int, batches: Iterable[Ba
 
     The writes can be pipelined because no server is writing to the stream yet.
     """
-    batches = iter(batches)
     added_count = 0
-    while chunk := tuple(islice(batches, BATCHES_AT_ONCE)):
+    for chunk in batched(batches, BATCHES_AT_ONCE):
         begin = position + added_count
         appended = await asyncio.gather(*(stream.append(batch.data, begin + i) for i, batch in enumerate(chunk)))
         if not all(appended):

@@ -6,6 +6,7 @@
 import subprocess
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence, Set
 from contextlib import contextmanager, suppress
+from itertools import batched
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -291,16 +292,14 @@ def group_faculties_into_processes(
 
     `separate` has the arguments that run each faculty alone. `is_first` is False if other faculties already run.
     """
-    names = list(separate)
     size = max(max_faculties_per_process(), 1) if shared else 1
     commands, members = {}, {}
-    for start in range(0, len(names), size):
-        group = names[start : start + size]
+    for number, group in enumerate(batched(separate, size)):
         kind, first_id, *cluster_option = separate[group[0]]
         process = group[0]
         if len(group) > 1:
-            process = FACULTIES if is_first and start == 0 else f"{FACULTIES}-{first_id}"
-            members[process] = group
+            process = FACULTIES if is_first and number == 0 else f"{FACULTIES}-{first_id}"
+            members[process] = list(group)
         commands[process] = [kind, *(separate[name][1] for name in group), *cluster_option]
     return commands, members
 

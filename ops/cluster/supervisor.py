@@ -15,7 +15,6 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from types import MappingProxyType
 from typing import IO, NamedTuple
 
 import ops
@@ -48,7 +47,7 @@ class LaunchOptions(NamedTuple):
     """
 
     prefix: Sequence[str] = ()
-    environ: Mapping[str, str] = MappingProxyType({})
+    environ: Mapping[str, str] = frozendict()
     config_file: Path | None = None
 
 
@@ -108,9 +107,7 @@ class Supervisor:
         self._auxiliary_process_names: set[str] = set()
         self._published_pids: Mapping[str, int] = {}
 
-    def start(
-        self, commands: Mapping[str, Sequence[str]], members: Mapping[str, Sequence[str]] = MappingProxyType({})
-    ) -> None:
+    def start(self, commands: Mapping[str, Sequence[str]], members: Mapping[str, Sequence[str]] = frozendict()) -> None:
         """Start an `aulario` process for each name, with the given arguments. Raise `OSError` on failure.
 
         `members` lists the nodes served by each shared process. `pids` has an entry for each of those nodes.

@@ -127,7 +127,7 @@ def missing_cluster_error(directory: Path, remedy: str = "") -> ConfigError:
 
 def _path_exists(path: Path) -> bool:
     try:
-        path.stat()  # since Python 3.14, `exists` also returns False if access is denied
+        path.stat()  # `exists` would also return False if access is denied
     except FileNotFoundError, NotADirectoryError:
         return False
     except OSError as error:

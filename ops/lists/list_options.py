@@ -49,11 +49,11 @@ class TermDetails(NamedTuple):
     catalog: Catalog | None = None
     cross_listed_sections: frozenset[str] = frozenset()
     time_zone: str | None = None
-    listed_bookings: Mapping[tuple[int, str], Sequence[ListedBooking]] = {}
+    listed_bookings: Mapping[tuple[int, str], Sequence[ListedBooking]] = frozendict()
     """This list's bookings and open denials, by each section's faculty id and name."""
     stores_accounts: bool = True
     """Whether the log's format level allows instructors' accounts."""
-    booked_parts: Mapping[tuple[int, str], Sequence[BookedPart]] = {}
+    booked_parts: Mapping[tuple[int, str], Sequence[BookedPart]] = frozendict()
     """The imported bookings of each section that has several, by faculty id and name."""
     stores_assignments: bool = True
     """Whether the log's format level allows instructors of only some meetings."""
@@ -67,7 +67,7 @@ class TermDetails(NamedTuple):
     """Those of `imported_sections` that were not released for leaving their list."""
     booked_lists: frozenset[tuple[int, bool]] = frozenset()
     """The faculties that have bookings under the list's name, each with whether they are from a list of exams."""
-    booked_rooms: Mapping[tuple[int, str], Sequence[BookedRooms]] = {}
+    booked_rooms: Mapping[tuple[int, str], Sequence[BookedRooms]] = frozendict()
     """The named rooms of the requests of all lists, by each section's faculty id and name."""
 
 

@@ -3,7 +3,7 @@
 import secrets
 from collections.abc import Iterator
 from contextlib import closing
-from itertools import islice
+from itertools import batched
 from pathlib import Path
 from typing import Final
 
@@ -18,7 +18,7 @@ BATCHES_AT_ONCE: Final = 1_000
 
 
 def append_committed_batches(log: LmdbLog, batches: Iterator[Batch]) -> None:
-    while chunk := tuple(islice(batches, BATCHES_AT_ONCE)):
+    for chunk in batched(batches, BATCHES_AT_ONCE):
         log.write(LogWrite(chunk, commit_seq=chunk[-1].last_seq))
 
 

@@ -60,7 +60,7 @@ class Note(NamedTuple):
     """A remark or warning that a front end shows in its own way. `key` selects the text in the translations."""
 
     key: str
-    values: Mapping[str, object] = {}
+    values: Mapping[str, object] = frozendict()
 
     def text(self, translate: Translations | None = None) -> str:
         return (translate or get_translations("en"))(self.key, **self.values)

@@ -271,8 +271,7 @@ async def _measure(
     error_count = sum(tally.error_count() for tally in tallies)
     refusal_count = sum(tally.statuses[503] for tally in tallies)
     latencies_ms = students.tally.latencies_ms
-    # Before Python 3.13, `quantiles` needs two values.
-    p99_ms = quantiles(latencies_ms, n=100, method="inclusive")[-1] if len(latencies_ms) > 1 else latencies_ms[0]
+    p99_ms = quantiles(latencies_ms, n=100, method="inclusive")[-1]
     idle_ms = median(idle_pages.latencies_ms)
     loaded_ms = median(pages.latencies_ms)
     peak_mb = _peak_memory_mb(campus.web_pid)

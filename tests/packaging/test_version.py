@@ -69,7 +69,6 @@ def test_a_wheel_of_a_source_archive_has_the_version_of_the_archive(tmp_path: Pa
 
     archive = build("sdist", REPOSITORY)
     with tarfile.open(archive) as files:
-        files.extraction_filter = getattr(tarfile, "data_filter", None)  # added in Python 3.11.4
         files.extractall(tmp_path)
     folder = tmp_path / archive.name.removesuffix(".tar.gz")
     assert version_of(folder) == version()

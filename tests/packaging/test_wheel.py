@@ -32,7 +32,7 @@ def test_wheel_installs_only_the_aulario_top_level_name(wheel: Path) -> None:
 
 
 def test_editable_installation_adds_only_the_checkout_to_the_path(in_place: Environment) -> None:
-    """Python 3.15 prints a warning at every start if a .pth file names a missing directory."""
+    """Python prints a warning at every start if a .pth file names a missing directory."""
     path_files = in_place.site_packages.glob("*aulario*.pth")
     assert [path.read_text().strip() for path in path_files] == [str(REPOSITORY)]
 

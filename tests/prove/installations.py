@@ -93,7 +93,7 @@ def _run(*command: str | Path) -> None:
 def prove(count: int, oldest: Python, newest: Python) -> RunSeriesSummary:
     """Run `count` user sessions in each installation.
 
-    The oldest dependencies are not tested on the newest Python, because they have no wheels for it.
+    The oldest dependencies are not tested on the newest Python, because they may have no wheels for it.
     """
     began_s = time.monotonic()
     steps, problems = 0, []
@@ -138,7 +138,7 @@ def installations(count: int, paths: tuple[Path, ...], output: str) -> None:
 
     \b
     Example:
-      python -m tests.prove.installations --python /usr/bin/python3.11 --python /usr/bin/python3.14
+      python -m tests.prove.installations --python /usr/bin/python3.15
     """
     for path in paths:
         if not supported_pythons([path]):

@@ -41,8 +41,6 @@ def _to_plain(value):
     if not isinstance(value, ast.AST):
         return value
     fields = dict(ast.iter_fields(value))
-    if isinstance(value, ast.JoinedStr):  # some versions add empty strings between the parts of an f-string
-        fields["values"] = [part for part in value.values if not (isinstance(part, ast.Constant) and not part.value)]
     plain_fields = [(name, _to_plain(fields[name])) for name in sorted(fields)]
     return type(value).__name__, [(name, plain) for name, plain in plain_fields if plain not in (None, [])]
 

@@ -233,11 +233,11 @@ class LoggedSettings(NamedTuple):
 
     is_active: bool = False
     term: str | None = None
-    faculties: Mapping[int, str] = {}
+    faculties: Mapping[int, str] = frozendict()
     format_level: int = 0
     terms_with_rules: tuple[str, ...] = ()
     time_zone: str | None = None
-    last_days: Mapping[str, str] = {}
+    last_days: Mapping[str, str] = frozendict()
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,8 +11,8 @@ from msgspec import convert, defstruct
 
 from projections.rooms.domain.tuple_compatibility import tuple_builder
 
-REQUIRED: Final[Any] = object()
-"""The sentinel default that marks a field as required."""
+REQUIRED: Final[Any] = sentinel("REQUIRED")
+"""The default that marks a field as required."""
 
 
 class ReadStep(NamedTuple):

@@ -1,6 +1,7 @@
 """Read the grants in a local copy of the directory, and send changes to the primary."""
 
 from collections.abc import Sequence
+from itertools import batched
 from uuid import uuid4
 
 from nodes.config.cluster import CURVE, ClusterConfig
@@ -116,8 +117,7 @@ class GrantLog:
         return True
 
     def revoke(self, grant_ids: Sequence[str], reason: str, by: Attribution | None = None) -> bool:
-        for start in range(0, len(grant_ids), grants.REVOKED_AT_ONCE_MAX):
-            chunk = tuple(grant_ids[start : start + grants.REVOKED_AT_ONCE_MAX])
+        for chunk in batched(grant_ids, grants.REVOKED_AT_ONCE_MAX):
             if not self.send_change(events.GrantsRevoked(chunk, reason), by):
                 return False
         return True

@@ -49,7 +49,7 @@ class AccessGrant(NamedTuple):
     hash: str
     name: str
     created_us: int
-    keys: Mapping[Principal, str] = {}
+    keys: Mapping[Principal, str] = frozendict()
     subject: str = ""
     creator: str = ""
     machine: str = ""

@@ -4,7 +4,7 @@ import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from functools import cache, partial, update_wrapper
-from itertools import chain, islice
+from itertools import batched, chain, islice
 from pathlib import Path
 from typing import Any
 
@@ -278,8 +278,7 @@ def _read_event_range[Event](
         events = islice(
             _convert_events(exporter, committed_batches(log, commit_seq=commit_seq), first_seq, convert), number
         )
-        while chunk := tuple(islice(events, PORTION_EVENTS)):
-            yield chunk
+        yield from batched(events, PORTION_EVENTS)
 
 
 def _build_exporter[Event](source: LogSource, convert: _Convert[Event]) -> EventExporter:

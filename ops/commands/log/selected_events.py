@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import closing
-from itertools import chain, islice
+from itertools import batched, chain, islice
 from typing import Any, Final, TypeAlias
 
 from es.codec import Batch
@@ -77,9 +77,7 @@ def export_matches(matches: Iterable[_Matches]) -> Iterator[Sequence[Row] | None
 def describe_matches(matches: Iterable[_Matches]) -> Iterator[Sequence[ReadableRow] | None]:
     """Yield the readable rows of the events in chunks, and None after each poll."""
     for selection, seqs, _ in matches:
-        rows = _readable_rows(selection, seqs)
-        while chunk := list(islice(rows, CHUNK_ROWS)):
-            yield chunk
+        yield from batched(_readable_rows(selection, seqs), CHUNK_ROWS)
         yield None
 
 

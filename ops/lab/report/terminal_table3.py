@@ -2,7 +2,7 @@
 
 import textwrap
 from collections.abc import Sequence
-from itertools import zip_longest
+from itertools import batched, zip_longest
 from typing import Final
 
 from ops.lab.report.tables import ReportTable
@@ -25,8 +25,8 @@ def format_latency_table(table: ReportTable, width: int) -> list[str]:
     label_width = min(label_width, max(map(len, labels)))
 
     lines = []
-    for first in range(0, len(columns), per_table):
-        rows = zip(labels, *columns[first : first + per_table], strict=True)
+    for table_columns in batched(columns, per_table):
+        rows = zip(labels, *table_columns, strict=True)
         heading, *body = (_format_row_lines(label, cells, label_width, column_width) for label, *cells in rows)
         lines += ["", *heading, "─" * len(heading[0])]
         for row in body:

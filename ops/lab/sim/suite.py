@@ -3,6 +3,7 @@
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
+from itertools import batched
 from typing import NamedTuple
 
 from es.machine import Machine
@@ -174,8 +175,7 @@ def generate_schedule_chunks(
     loads: Sequence[str], seeds: range, *, one_round_trip: bool = False
 ) -> Iterator[list[SeededSchedule]]:
     """Yield the schedules for every seed and workload, in order, in chunks sized for a worker process."""
-    for start in range(0, len(seeds), SEEDS_PER_TASK):
-        chunk = seeds[start : start + SEEDS_PER_TASK]
+    for chunk in batched(seeds, SEEDS_PER_TASK):
         yield [SeededSchedule(load, seed, one_round_trip=one_round_trip) for seed in chunk for load in loads]
 
 

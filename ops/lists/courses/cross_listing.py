@@ -7,6 +7,7 @@ from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import lru_cache, partial
+from itertools import batched
 from operator import attrgetter
 from typing import Final, NamedTuple
 
@@ -66,8 +67,7 @@ def find_cross_listed_groups(
         for linked in _linked_groups([*_pairs_that_share(clues.rooms, indexes), *declared_pairs]):
             # Sorted by name, so that reordering the file does not change the request.
             linked.sort(key=lambda index: (_section_name(sections[index]), index))
-            for start in range(0, len(linked), FURTHER_NAMES_MAX + 1):
-                members = linked[start : start + FURTHER_NAMES_MAX + 1]
+            for members in batched(linked, FURTHER_NAMES_MAX + 1):
                 if len({_section_name(sections[index]) for index in members}) > 1:
                     common_rooms = set.intersection(*(clues.rooms[index] for index in members))
                     capacity = max((capacities.get(name, 0) for name, _ in common_rooms), default=0)

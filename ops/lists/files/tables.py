@@ -11,7 +11,6 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from hashlib import sha256
-from types import MappingProxyType
 from typing import IO, Final, NamedTuple
 
 lazy from chardet import detect_all
@@ -131,13 +130,13 @@ class Row(NamedTuple):
 
     line: int
     cells: Sequence[str]
-    cell_types: Mapping[int, str] = MappingProxyType({})
+    cell_types: Mapping[int, str] = frozendict()
     sheet: str | None = None
-    displayed_texts: Mapping[int, str] = MappingProxyType({})
+    displayed_texts: Mapping[int, str] = frozendict()
     is_hidden: bool = False
     merged_columns: Sequence[int] = ()
     continuation_lines: tuple[int, ...] = ()
-    file_columns: Mapping[int, int] = MappingProxyType({})
+    file_columns: Mapping[int, int] = frozendict()
     meaning: RowMeaning = RowMeaning()
 
     def with_moved_cells(self, old_indexes: Mapping[int, int], width: int) -> Row:

@@ -4,7 +4,6 @@ from collections.abc import Collection, Container, Iterable, Iterator, Mapping, 
 from dataclasses import dataclass, replace
 from dataclasses import field as dataclass_field
 from functools import cached_property
-from types import MappingProxyType
 from typing import Final
 
 from es.name_validation import normalize_nfc
@@ -311,7 +310,7 @@ def find_table(
     vocabulary: ColumnVocabulary,
     column_names: str | None,
     sheets: Sequence[str] = (),
-    roles: Mapping[str, str] = MappingProxyType({}),
+    roles: Mapping[str, str] = frozendict(),
 ) -> DetectedTable:
     """Return the table in a file, or the combined table of the given `sheets`, which may include `ALL_SHEETS`.
 

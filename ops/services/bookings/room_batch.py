@@ -7,6 +7,7 @@ are planned together. Other rooms for single meetings come last, so that one dat
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from functools import partial
+from itertools import batched
 from typing import NamedTuple
 from uuid import NAMESPACE_OID, UUID, uuid5
 
@@ -225,8 +226,7 @@ class _BatchPlanner:
             if changes:
                 classes_by_role[self._actor.role_for([section.faculty_id])].append((section.request, changes))
         for role, classes in classes_by_role.items():
-            for start in range(0, len(classes), BOOKINGS_PER_CORRECTION):
-                group = classes[start : start + BOOKINGS_PER_CORRECTION]
+            for group in batched(classes, BOOKINGS_PER_CORRECTION):
                 yield CorrectPlacements(
                     transaction_id=_command_id(self._batch_id, group[0][0]),
                     term=self._term,

@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import batched
 from typing import Final, NamedTuple
 from uuid import uuid4
 
@@ -149,8 +150,7 @@ def _batches_for_one_command(changes: Sequence[ImportChange]) -> Iterator[Sequen
         else:
             yield [change]
     for group in by_periods.values():
-        for start in range(0, len(group), BOOKINGS_PER_CORRECTION):
-            yield group[start : start + BOOKINGS_PER_CORRECTION]
+        yield from batched(group, BOOKINGS_PER_CORRECTION)
 
 
 class _UndoAttempt:

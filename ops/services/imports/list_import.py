@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from decimal import Decimal
 from functools import partial
+from itertools import batched
 from typing import ClassVar, Final, NamedTuple
 
 from es.replication.fold import Fold
@@ -260,8 +261,8 @@ class ListImport:
         """Send the unanswered rows until the submission pauses, and return why results differ from the preview."""
         submission.send(stops_on_signals=self.is_in_foreground)
         causes: list[MismatchCause] = []
-        for start in range(0, len(submission.mismatches), MISMATCHES_PER_QUERY):
-            find_causes = partial(_find_mismatch_causes, submission.mismatches[start : start + MISMATCHES_PER_QUERY])
+        for mismatches in batched(submission.mismatches, MISMATCHES_PER_QUERY):
+            find_causes = partial(_find_mismatch_causes, mismatches)
             causes += self.log.query_after(find_causes, submission.last_receipt)
         self.mismatches += zip(submission.mismatches, causes, strict=True)
         # One refusal may be due to another booking. A second, after a new plan, suggests an older server.

@@ -23,7 +23,7 @@ class FacultyOffer(NamedTuple):
 
     names: Sequence[str]
     typos: Mapping[str, str]
-    names_by_new_id: Mapping[int, str] = {}
+    names_by_new_id: Mapping[int, str] = frozendict()
     error: str | None = None
 
     @property

@@ -15,6 +15,7 @@ from collections.abc import AsyncIterator, Callable
 from concurrent.futures import Future
 from contextlib import asynccontextmanager
 from functools import partial
+from itertools import batched
 from pathlib import Path
 from typing import Any, Final
 from uuid import uuid4
@@ -316,9 +317,9 @@ class MailSender:
                 self._retry_at_s = time.monotonic() + pause_s
 
     async def _retry(self, messages: list[OutgoingMessage]) -> None:
-        for start in range(0, len(messages), _RETRIES_PER_CONNECTION):
+        for chunk in batched(messages, _RETRIES_PER_CONNECTION):
             async with self._connect() as relay:
-                for message in messages[start : start + _RETRIES_PER_CONNECTION]:
+                for message in chunk:
                     await self._send_message(relay, message)
 
     async def _save_if_changed(self, position: MailPositionSaved) -> None:

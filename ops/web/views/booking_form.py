@@ -82,7 +82,7 @@ class BookingForm:
         availability: Availability,
         limits: BookingLimits,
         translate: Translations,
-        classes: Mapping[str, ClassNames] = {},
+        classes: Mapping[str, ClassNames] = frozendict(),
         last_day: date | None = None,
     ) -> None:
         assert availability.calendar is not None

@@ -34,7 +34,7 @@ class FormTerm(NamedTuple):
 
     name: str
     missing_year: Year | None = None
-    date_errors: Mapping[str, str] = {}
+    date_errors: Mapping[str, str] = frozendict()
     last_day: date | None = None
 
 

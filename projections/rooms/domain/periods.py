@@ -8,7 +8,7 @@ extended. `term_calendar.times_within_term` reduces a set to the days on which i
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import lru_cache, reduce
-from itertools import pairwise
+from itertools import batched, pairwise
 from operator import and_, or_
 from typing import Any, Final, NamedTuple
 
@@ -139,8 +139,8 @@ def _periods_of(all_spans: tuple[Span, ...]) -> tuple[Period, ...]:
             by_weeks.setdefault(part, []).append((start, end))
     periods = []
     for weeks, spans in by_weeks.items():
-        for index in range(0, len(spans), MEETINGS_MAX):
-            hours = sorted_hours(spans[index : index + MEETINGS_MAX])
+        for chunk in batched(spans, MEETINGS_MAX):
+            hours = sorted_hours(chunk)
             if hours == WHOLE_DAYS:
                 periods.append(Period((), weeks))
             else:
@@ -189,8 +189,8 @@ def _merge_spans(spans: Iterable[Span]) -> tuple[Span, ...]:
 def _split_weeks(weeks: Weeks) -> Iterator[Weeks]:
     """Split weeks into sets of at most WEEK_TEXTS_MAX ranges."""
     ranges = [(1 << last) - (1 << first - 1) for first, last in week_ranges(weeks)]
-    for index in range(0, len(ranges), WEEK_TEXTS_MAX):
-        yield sum(ranges[index : index + WEEK_TEXTS_MAX])
+    for chunk in batched(ranges, WEEK_TEXTS_MAX):
+        yield sum(chunk)
 
 
 NEVER: Final = Times()

@@ -284,7 +284,7 @@ class ListPreview(NamedTuple):
     unclear: Sequence[tuple[tuple[int | None, str], UnpairedBooking]] = ()
     seq: int = 0
     room_changes: Sequence[CorrectPlacements] = ()
-    continuable: Mapping[str, str] = {}
+    continuable: Mapping[str, str] = frozendict()
     steps: Sequence[CorrectPlacements | ReplacementStep] = ()
     missing_members: Sequence[UnlistedMember] = ()
     crowded_count: int = 0

@@ -80,14 +80,14 @@ class ImportHistory(NamedTuple):
     open_denials: Collection[int] | None = None
     moved: Collection[int] = frozenset()
     undone: Collection[int] = frozenset()
-    continuable: Mapping[str, str] = {}
+    continuable: Mapping[str, str] = frozendict()
     over_capacity: Collection[tuple[int, str, str]] = frozenset()
-    room_sources: Mapping[int, RoomSources] = {}
-    cancelled_dates: Mapping[int, Collection[Occurrence]] = {}
-    unseated: Mapping[str, MeetingsByBooking] = {}
+    room_sources: Mapping[int, RoomSources] = frozendict()
+    cancelled_dates: Mapping[int, Collection[Occurrence]] = frozendict()
+    unseated: Mapping[str, MeetingsByBooking] = frozendict()
     void_answers: Collection[int] = frozenset()
     edited: Collection[int] = frozenset()
-    last_states: Mapping[int, BookingState] = {}
+    last_states: Mapping[int, BookingState] = frozendict()
 
 
 class SupersededAllocation(NamedTuple):

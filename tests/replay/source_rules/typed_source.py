@@ -80,8 +80,7 @@ def load_modules(paths):
     options.preserve_asts = True
     options.incremental = False  # a cached module has no expressions
     options.cache_dir = "/dev/null"
-    if hasattr(options, "native_parser"):  # older versions have only Python's parser
-        options.native_parser = False  # its columns differ from Python's after a character outside ASCII
+    options.native_parser = False  # its columns differ from Python's after a character outside ASCII
     names = {path: path.removesuffix(".py").removesuffix("/__init__").replace("/", ".") for path in paths}
     result = build.build([BuildSource(path, name) for path, name in names.items()], options)
     modules = [TypedModule(path, result.files[name], result.types) for path, name in names.items()]

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Sequence
 from functools import partial
+from itertools import batched
 from typing import Final
 
 from projections.rooms.commands import PlacementChange
@@ -107,8 +108,8 @@ def seek_substitutes(
             waiting.append(booking)
     waiting.sort(key=lambda booking: -booking.requirements.seats)  # large classes have the least choice
     changes = [PlacementChange(booking.faculty_id, booking.transaction_id, "", None) for booking in waiting]
-    for start in range(0, len(changes), _BOOKINGS_PER_SEARCH):
-        _seek_together(dry_run, term, changes[start : start + _BOOKINGS_PER_SEARCH], first)
+    for chunk in batched(changes, _BOOKINGS_PER_SEARCH):
+        _seek_together(dry_run, term, chunk, first)
 
 
 def _seek_together(dry_run: DryRun, term: str, changes: Sequence[PlacementChange], first: str) -> None:

@@ -32,7 +32,7 @@ class OtherTermsPreview(NamedTuple):
 
     conflicts: Sequence[str] = ()
     steps: Sequence[str] = ()
-    possible_renames: Mapping[str, str] = {}
+    possible_renames: Mapping[str, str] = frozendict()
     problem: str = ""
     ends_undo: bool = False
 

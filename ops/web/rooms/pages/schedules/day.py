@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import date, timedelta
 from functools import partial
-from itertools import groupby
+from itertools import batched, groupby
 from typing import Final, NamedTuple
 from urllib.parse import urlencode
 
@@ -244,10 +244,8 @@ def _nearest_free_intervals(
 def _paginate(rooms: Sequence[Room]) -> list[list[Room]]:
     """Divide rooms into pages, and split only the buildings that do not fit on one."""
     pages: list[list[Room]] = [[]]
-    for _, group in groupby(rooms, key=lambda room: room.building):
-        building = list(group)
-        for start in range(0, len(building), PAGE_ROOMS):
-            part = building[start : start + PAGE_ROOMS]
+    for _, building in groupby(rooms, key=lambda room: room.building):
+        for part in batched(building, PAGE_ROOMS):
             if len(pages[-1]) + len(part) > PAGE_ROOMS:
                 pages.append([])
             pages[-1] += part
