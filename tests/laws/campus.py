@@ -129,11 +129,12 @@ def _ask_stopped_faculty(_faculty, _endpoint, request, *_, **__):
 def opened_campus(format_level=NEWEST_LEVEL, *, room_list=ROOM_LIST, setup=SETUP):
     """Replace the sockets, the log's files, the clock and the source of ids. Yield a campus with an empty term."""
     replacements = {
-        "nodes.rooms.client.direct.DirectClient": lambda *arguments: MemoryConnection(_CurrentDriver(), *arguments),
+        "nodes.rooms.client.sender.DirectClient": lambda *arguments: MemoryConnection(_CurrentDriver(), *arguments),
         "nodes.rooms.client.sender._pools": WeakValueDictionary(),
         "nodes.rooms.client.sender.ask": _ask_stopped_faculty,
         "ops.cluster.status_polling.fetch_status": lambda _url: None,  # the settings then come from the log
-        "ops.log.local_log.LocalLog": MemoryLog,
+        "ops.commands.log.command_log.LocalLog": MemoryLog,
+        "ops.services.logged_settings.LocalLog": MemoryLog,
         "nodes.config.today.wall_clock_us": lambda: Campus.current.driver.now_us,
         "uuid.os": SimpleNamespace(urandom=ID_SOURCE.randbytes),
     }
