@@ -8,6 +8,7 @@ from typing import Final
 from es.name_validation import clean_text, is_name
 from ops.lists.tables.cells import split_labels
 from projections.rooms.domain.name_matching import normalize_name
+from projections.rooms.domain.recent_characters import StoredNames
 
 _PREFIX: Final = re.compile(
     r"^(?:facultad|faculty|faculdade|fakultat|escuela|school|faculte|facolta|facultat)(?: (?:de|des|of|fur|da|do|di))? "
@@ -31,10 +32,12 @@ class FacultyResolver:
         self.names = names
         self._ids_by_name = {str(number): number for number in names}
         self._ids_by_name |= {_normalize(name): number for number, name in names.items()}
+        self._stored_names = StoredNames(self._ids_by_name)
 
     def find_id(self, text: str) -> int | None:
         """Return the id of the faculty with this name or id, or None if it is unknown."""
-        return self._ids_by_name.get(_normalize(text))
+        key = _normalize(text)
+        return self._ids_by_name.get(self._stored_names.find(key) or key)
 
     def find_ids(self, text: str) -> tuple[Sequence[int], Sequence[str]]:
         """Return the sorted ids of the faculties named in a cell, and the names that are unknown.

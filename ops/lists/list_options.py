@@ -69,6 +69,8 @@ class TermDetails(NamedTuple):
     """The faculties that have bookings under the list's name, each with whether they are from a list of exams."""
     booked_rooms: Mapping[tuple[int, str], Sequence[BookedRooms]] = frozendict()
     """The named rooms of the requests of all lists, by each section's faculty id and name."""
+    stored_names: frozenset[tuple[int, str]] = frozenset()
+    """`imported_sections`, with the programs of plain rows, and cross-listed sections under their own faculties."""
 
 
 @dataclass(frozen=True, slots=True)

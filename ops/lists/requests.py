@@ -50,6 +50,7 @@ from ops.lists.request_rows import (
 )
 from ops.lists.request_rows import REQUEST_COLUMNS as REQUEST_COLUMNS
 from ops.lists.request_table import find_request_table
+from ops.lists.stored_names import with_stored_names
 from ops.lists.tables.columns import (
     FROM,
     HOURS,
@@ -104,6 +105,7 @@ def _read_source(
     source: DecodedFile, options: ListOptions, previous_rooms: Mapping[SourceRow, Sequence[str]]
 ) -> RequestImport:
     whole_table, has_hours = find_request_table(source, options)
+    whole_table = with_stored_names(whole_table, options, has_hours=has_hours)
     listed_table = without_skipped_rows(whole_table)
     table = without_dates_of_other_terms(listed_table, options)
     if options.week_numbers is None and is_export(table):

@@ -24,6 +24,7 @@ from ops.lists.list_options import ListOptions
 from ops.lists.request_import import with_first_preference, with_named_room
 from ops.lists.request_rows import CROSS_LISTING, DATES, INSTRUCTOR
 from ops.lists.requests import RequestImport, TermDetails, read_list
+from ops.lists.stored_names import drop_characters, find_added_characters
 from ops.lists.tables.cells import is_placeholder
 from ops.lists.times.time_parser import mentions_time
 from ops.lists.times.week_numbering import TERM_WEEKS, WeekNumbering
@@ -33,6 +34,7 @@ from ops.services.json_types import INTEGER_MAX, Input
 from projections.rooms.domain.limits import DATES_MAX
 from projections.rooms.domain.name_matching import name_key
 from projections.rooms.domain.periods import Times
+from projections.rooms.domain.recent_characters import has_recent_characters
 from projections.rooms.domain.requested_dates import dated_spans, resolve_dates
 from projections.rooms.domain.requirements import DatedSpan, Requirements, dated_span_text, section_name
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
@@ -131,6 +133,7 @@ def parse_section_list(
 
     `read_bookings` is called only if the rows of a request name different rooms.
     """
+    rows = _with_stored_names(rows, faculties, details)
     options = ListOptions(term, faculties, details=details, week_numbers=week_numbers or TERM_WEEKS, dividing_rooms={})
     # Only a first reading shows which rows make one request, after cross-listed sections are combined.
     whole = _parse_list(rows, options)
@@ -141,6 +144,23 @@ def parse_section_list(
         if should_divide(request, division, bookings):
             dividing_rooms |= division
     return _parse_list(rows, replace(options, dividing_rooms=dividing_rooms)) if dividing_rooms else whole
+
+
+def _with_stored_names(rows: Sequence[Section], faculties: Mapping[int, str], term: TermDetails) -> Sequence[Section]:
+    """The table's reader would respell only its own cells, but an unclear row must keep its booking too."""
+    if not any(has_recent_characters(row.program + cell_text(row.group)) for row in rows):
+        return rows
+    resolver = FacultyResolver(faculties)
+    sections = [(resolver.find_id(cell_text(row.faculty)), _section_name(row)) for row in rows]
+    added = find_added_characters(sections, term.stored_names)
+    respelled = []
+    for row, section in zip(rows, sections, strict=True):
+        if characters := added.get(section):
+            program = drop_characters(row.program, characters)
+            group = drop_characters(cell_text(row.group), characters)
+            row = msgspec.structs.replace(row, program=program, group=group)
+        respelled.append(row)
+    return respelled
 
 
 def _find_room_divisions(
@@ -299,7 +319,11 @@ def _member_ids(names: Sequence[str], rows: Iterable[Section]) -> tuple[str, ...
 
 
 def _section_key(row: Section) -> str:
-    return name_key(section_name(clean_text(row.program), clean_text(cell_text(row.group))))
+    return name_key(_section_name(row))
+
+
+def _section_name(row: Section) -> str:
+    return section_name(clean_text(row.program), clean_text(cell_text(row.group)))
 
 
 def _apply_named_rooms(request: ImportedRequest, rows: Iterable[Section], room_finder: RoomFinder) -> ImportedRequest:

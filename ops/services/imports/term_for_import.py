@@ -1,6 +1,7 @@
 """Look up what an import needs from a term's history, to read its file and to compare it with earlier imports."""
 
 from collections import defaultdict
+from collections.abc import Iterator, Mapping
 from itertools import chain, starmap
 from typing import Final
 
@@ -110,7 +111,20 @@ def term_details(
         frozenset(listed_sections),
         frozenset(booked_lists),
         booked_rooms=find_booked_rooms(requests),
+        stored_names=frozenset(chain(sections, _further_names(history, term, requests))),
     )
+
+
+def _further_names(
+    history: RequestHistory, term: str, requests: Mapping[Booking, Origin | None]
+) -> Iterator[tuple[int, str]]:
+    for booking, origin in requests.items():
+        if origin and origin.members:
+            faculty_ids = [faculty_id for faculty_id, _ in origin.members[1:]]
+            yield from zip(faculty_ids, booking.requirements.also, strict=False)
+    for booking in history.bookings(term):
+        if not booking.parameters.fit and _release_or_dismissal_reason(booking) != IMPORT_UNDONE:
+            yield booking.faculty_id, booking.program
 
 
 def _lists_without_origins(history: RequestHistory, term: str) -> set[tuple[int, bool]]:

@@ -28,6 +28,8 @@ class Conflict(StrEnum):
     """The row has new times for a cross-listed class, whose other sections the list does not mention."""
     MISREAD = "misread"
     """An earlier release imported the row under another name, or without its date."""
+    SIMILAR_NAME = "similar_name"
+    """The row has the faculty and times of a booking that the list lacks, and nearly its name."""
     AMBIGUOUS = "ambiguous"
     """Several bookings or rows of a section could belong together."""
     FORBIDDEN = "forbidden"

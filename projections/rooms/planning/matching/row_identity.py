@@ -75,18 +75,21 @@ def is_renamed(row: Listed, booking: Listed, *, has_stable_id: bool) -> bool:
     old, new = booking.request, row.request
     has_same_hours = row.origin.times.hours == booking.origin.times.hours
     is_same_course = course_code(new.program) == course_code(old.program)
-    is_related = is_same_course or _is_typo(new.program, old.program) or _is_typo(row.names[0], booking.names[0])
+    is_related = is_same_course or is_typo(new.program, old.program) or is_typo(row.names[0], booking.names[0])
     if has_stable_id:
         return is_related or has_same_hours
     # Row 7 is often another section after an edit, so a row number needs two clues.
     return (is_related and has_same_hours) or (is_same_course and new.requirements.group == old.requirements.group)
 
 
-def _is_typo(name: str, other: str) -> bool:
-    name = normalize_name(name)
-    other = normalize_name(other)
-    has_same_level = _LEVELS.findall(name) == _LEVELS.findall(other)
-    return has_same_level and SequenceMatcher(None, name, other).ratio() >= _TYPO_SIMILARITY_MIN
+def is_typo(name: str, other: str) -> bool:
+    if levels_in(name) != levels_in(other):
+        return False
+    return SequenceMatcher(None, normalize_name(name), normalize_name(other)).ratio() >= _TYPO_SIMILARITY_MIN
+
+
+def levels_in(name: str) -> tuple[str, ...]:
+    return tuple(_LEVELS.findall(normalize_name(name)))
 
 
 def has_become_exam_or_course(row: Listed, booking: Listed, *, has_same_id: bool) -> bool:
