@@ -54,7 +54,7 @@ THIRD_LEVEL_RELEASE: Final = "5b08bbe0"
 FOURTH_LEVEL_RELEASE: Final = "39d2fd51"
 FIFTH_LEVEL_RELEASE: Final = "2f7173c0"
 SIXTH_LEVEL_RELEASE: Final = "1cbefcb0"
-PREVIOUS_RELEASES: Final = ("600600d9", "9edbb1b2")
+PREVIOUS_RELEASES: Final = ("f6d802bd", "600600d9", "9edbb1b2")
 RELEASES_WITH_LEVELS: Final = (
     *PREVIOUS_RELEASES,
     SIXTH_LEVEL_RELEASE,
@@ -75,6 +75,7 @@ RELEASES: Final = (
 REPOSITORY: Final = Path(__file__).parents[2]
 SOURCE: Final = ("es", "projections", "nodes", "ops", "pyproject.toml")
 """Without `pyproject.toml`, a release would report the version of the installed package as its own."""
+_PYTHON: Final = "RELEASE_PYTHON"
 FACULTIES, PROGRAMS, CLIENTS = 2, 2, 2
 READY_WITHIN_S = 60.0
 DIGEST_WITHIN_S = 150.0
@@ -82,26 +83,29 @@ LOAD_ALERTS: Final = frozenset({"LabsExhausted", "NotEnoughRooms"})
 """Alerts that the load causes with or without an upgrade: it fills its terms."""
 
 
-def upgrades(count: int, seed: int, servers: int = 2) -> RunSeriesSummary:
-    """Run `count` upgrades, cycling through the earlier releases."""
+def upgrades(count: int, seed: int, servers: int = 2, python: str = sys.executable) -> RunSeriesSummary:
+    """Run `count` upgrades, cycling through the earlier releases, which run under the interpreter `python`."""
     began_s = time.monotonic()
     failures, details = [], {"seed": seed}
+    repeat = f"{NAME} --servers {servers} --python {python}"
     for number in range(count):
         release = RELEASES[number % len(RELEASES)]
         with scratch_directory("upgrade") as scratch:
-            problems, figures = _upgrade(release, scratch.path, seed + number, servers)
+            problems, figures = _upgrade(release, scratch.path, seed + number, servers, python)
             scratch.is_kept = bool(problems)
         failures += [
-            CheckFailure(f"from {release}: {problem}", replay(f"{NAME} --servers {servers}", count, seed, scratch.path))
+            CheckFailure(f"from {release}: {problem}", replay(repeat, count, seed, scratch.path))
             for problem in problems
         ]
         details |= {f"{release}: {name}": figure for name, figure in figures.items()}
     return RunSeriesSummary(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), details)
 
 
-def _upgrade(release: str, directory_root: Path, seed: int, servers: int) -> tuple[list[str], Mapping[str, int]]:
+def _upgrade(
+    release: str, directory_root: Path, seed: int, servers: int, python: str
+) -> tuple[list[str], Mapping[str, int]]:
     """Upgrade one cluster, and return its problems and figures."""
-    old_release = extract_release(release, directory_root / "former")
+    old_release = {**extract_release(release, directory_root / "former"), _PYTHON: python}
     directory = directory_root / "cluster"
     base = find_free_base_port()
     size = ("--servers", servers) if servers > 2 else ()  # the first releases lack the option
@@ -112,9 +116,9 @@ def _upgrade(release: str, directory_root: Path, seed: int, servers: int) -> tup
     upgraded = {"prometheus"}
     has_kills = release == SECOND_LEVEL_RELEASE or servers > 2
     is_watched = shutil.which("prometheus") is not None and not has_kills  # kills raise alerts
-    old_launch = LaunchOptions(
-        ("env", "-C", old_release["PYTHONPATH"]), old_release
-    )  # a server finds its workers' module there
+    # A server finds its workers' module in the release's directory. `shift` drops the supervisor's interpreter.
+    script = f'cd "$PYTHONPATH" && shift && exec "${_PYTHON}" "$@"'
+    old_launch = LaunchOptions(("sh", "-c", script, "sh"), old_release)
     supervisor = Supervisor(
         log_directory(directory), lambda _: None, lambda name: PLAIN if name in upgraded else old_launch
     )
@@ -262,11 +266,13 @@ def extract_release(release: str, directory_root: Path) -> Mapping[str, str]:
 
 def run_release(release: Mapping[str, str], *arguments: object) -> str:
     """Run a command of a release, and return its output. Raises CalledProcessError."""
-    command_line = [sys.executable, "-P", "-m", "ops.cli", *map(str, arguments)]
+    command_line = [release.get(_PYTHON, sys.executable), "-P", "-m", "ops.cli", *map(str, arguments)]
     environ = {**os.environ, "PYTHONPATH": str(REPOSITORY), **release}
     return subprocess.run(command_line, env=environ, stdout=subprocess.PIPE, text=True, check=True).stdout
 
 
 if __name__ == "__main__":
     proof = command(NAME, upgrades, count=len(RELEASES), what="Upgrade clusters of earlier releases under load.")
+    python_help = "The interpreter of the earlier releases, with their libraries."
+    proof = click.option("--python", default=sys.executable, help=python_help)(proof)
     start(click.option("--servers", default=2, show_default=True, help="The number of servers.")(proof))
