@@ -2,11 +2,12 @@
 
 The suffix lets `aulario status` tell two builds apart, and makes pip install a later commit as an upgrade.
 
-The build also loads this module, so it must not import anything from the project.
+The build also loads this module, so it must not import anything from the project. It must also work under an
+older Python, so that pip can say which version is needed.
 """
 
 import subprocess
-from datetime import UTC, datetime
+from datetime import datetime, timezone
 from functools import cache
 from importlib import metadata
 from pathlib import Path
@@ -36,7 +37,7 @@ def version_of(folder: Path) -> str:
         return RELEASE
     commit_time = _git_output(folder, "log", "-1", "--no-show-signature", "--format=%ct")
     newest = commit_time or max(file.stat().st_mtime for file in folder.glob("[!.]*/**/*.py"))
-    modified_at = datetime.fromtimestamp(int(newest), UTC)
+    modified_at = datetime.fromtimestamp(int(newest), timezone.utc)
     return f"{RELEASE}+{modified_at:%Y%m%d}.{int(modified_at.strftime('%H%M%S'))}"
 
 
@@ -47,5 +48,5 @@ def _git_output(folder: Path, *arguments: str) -> str:
     command = ["git", "-C", str(folder), *arguments]
     try:
         return subprocess.run(command, capture_output=True, text=True, check=True, timeout=20).stdout
-    except OSError, subprocess.SubprocessError:
+    except (OSError, subprocess.SubprocessError):
         return ""
