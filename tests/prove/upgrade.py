@@ -267,7 +267,8 @@ def extract_release(release: str, directory_root: Path) -> Mapping[str, str]:
 def run_release(release: Mapping[str, str], *arguments: object) -> str:
     """Run a command of a release, and return its output. Raises CalledProcessError."""
     command_line = [release.get(_PYTHON, sys.executable), "-P", "-m", "ops.cli", *map(str, arguments)]
-    environ = {**os.environ, "PYTHONPATH": str(REPOSITORY), **release}
+    # Without PYTHONSAFEPATH, its subprocesses would import the code in the current directory.
+    environ = {**os.environ, "PYTHONPATH": str(REPOSITORY), "PYTHONSAFEPATH": "1", **release}
     return subprocess.run(command_line, env=environ, stdout=subprocess.PIPE, text=True, check=True).stdout
 
 
