@@ -6,9 +6,9 @@ from difflib import SequenceMatcher
 from typing import Final
 
 from es.name_validation import clean_text, is_name
+from ops.lists.recent_characters import StoredNames
 from ops.lists.tables.cells import split_labels
 from projections.rooms.domain.name_matching import normalize_name
-from projections.rooms.domain.recent_characters import StoredNames
 
 _PREFIX: Final = re.compile(
     r"^(?:facultad|faculty|faculdade|fakultat|escuela|school|faculte|facolta|facultat)(?: (?:de|des|of|fur|da|do|di))? "

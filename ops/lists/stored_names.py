@@ -7,9 +7,9 @@ from dataclasses import replace
 from es.name_validation import clean_text
 from ops.lists.files.diagnostics import Diagnostics
 from ops.lists.list_options import ListOptions
+from ops.lists.recent_characters import StoredNames, has_recent_characters
 from ops.lists.request_rows import CODE, GROUP, PROGRAM, RequestRowParser
 from ops.lists.tables.table_detection import DetectedTable
-from projections.rooms.domain.recent_characters import StoredNames, has_recent_characters
 from projections.rooms.domain.requirements import section_name
 
 type _Section = tuple[int | None, str]

@@ -16,7 +16,7 @@ from nodes.rooms.client.sender import Sender
 from nodes.rooms.wire.schema import Res
 from ops.config.cluster_options import ClusterOptions
 from ops.errors import OperationError
-from ops.log import local_log
+from ops.log.local_log import LocalLog
 from ops.services.bookings import denials, meetings
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.book import NewBooking, plan_booking
@@ -51,7 +51,7 @@ class Caller:
 
     def __init__(self, lecturer):
         cluster = ClusterOptions(Path("cluster"))
-        self.log = local_log.LocalLog(cluster.load_configuration)
+        self.log = LocalLog(cluster.load_configuration)
         self.config, self.history = current_configuration(cluster, self.log), self.log.current()
         self.actor, self.sender = Actor.with_key(principals.OPERATOR), Sender.for_command(self.config)
         if lecturer:

@@ -135,6 +135,7 @@ def opened_campus(format_level=NEWEST_LEVEL, *, room_list=ROOM_LIST, setup=SETUP
         "ops.cluster.status_polling.fetch_status": lambda _url: None,  # the settings then come from the log
         "ops.commands.log.command_log.LocalLog": MemoryLog,
         "ops.services.logged_settings.LocalLog": MemoryLog,
+        "tests.laws.calls.LocalLog": MemoryLog,
         "nodes.config.today.wall_clock_us": lambda: Campus.current.driver.now_us,
         "uuid.os": SimpleNamespace(urandom=ID_SOURCE.randbytes),
     }

@@ -522,7 +522,11 @@ def test_operators_make_links_that_open_a_session_of_30_days(browse, visit):
     assert "ya se usó" in second_use.text(".error")
 
     download = operator.click("Descargar un enlace")
-    rows = CalamineWorkbook.from_filelike(BytesIO(download.content)).get_sheet_by_index(0).to_python()
+    rows = (
+        CalamineWorkbook.from_filelike(BytesIO(download.content))
+        .get_sheet_by_index(0, load_merged_cells=False)
+        .to_python()
+    )
     assert [row[0] for row in rows[1:]] == ["luis"]
 
 

@@ -134,7 +134,11 @@ def test_sections_in_shared_rooms_can_be_moved(site, browse, visit, tmp_path):
     page.click("Ver en el registro")
     assert re.search("Danza 01: .* en lugar de B01-C01", page.text("#moment aside"))
     download = page.click("Descargar los cambios de aula")
-    rows = CalamineWorkbook.from_filelike(BytesIO(download.content)).get_sheet_by_index(0).to_python()
+    rows = (
+        CalamineWorkbook.from_filelike(BytesIO(download.content))
+        .get_sheet_by_index(0, load_merged_cells=False)
+        .to_python()
+    )
     moves = sorted((row[0], row[1], row[4]) for row in rows[1:])
     assert moves == [("Danza", "01", "B01-C01"), ("Danza", "02", "B02-C05")]
 

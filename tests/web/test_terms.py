@@ -298,7 +298,11 @@ def test_week_can_be_downloaded_as_ics_and_xlsx_and_counts_toward_room_use(site,
     page = browse("/aulas/semana?periodo=2032-2&programa=Química")
     download = page.click("Descargar para Excel")
     assert download.filename == "Química 2032-2.xlsx"
-    rows = CalamineWorkbook.from_filelike(BytesIO(download.content)).get_sheet_by_index(0).to_python()
+    rows = (
+        CalamineWorkbook.from_filelike(BytesIO(download.content))
+        .get_sheet_by_index(0, load_merged_cells=False)
+        .to_python()
+    )
     assert [(row[0], row[1], row[2], row[5], row[6]) for row in rows[1:]] == [
         ("MO", "08:00", "10:00", "Química", "02"),
         ("WE", "08:00", "10:00", "Química", "02"),

@@ -21,6 +21,7 @@ from ops.lists.files.diagnostics import WARNINGS, Diagnostic, Diagnostics, Inval
 from ops.lists.files.tables import DecodedFile, Row, Table
 from ops.lists.files.workbook import ROWS_MAX
 from ops.lists.list_options import ListOptions
+from ops.lists.recent_characters import has_recent_characters
 from ops.lists.request_import import with_first_preference, with_named_room
 from ops.lists.request_rows import CROSS_LISTING, DATES, INSTRUCTOR
 from ops.lists.requests import RequestImport, TermDetails, read_list
@@ -34,7 +35,6 @@ from ops.services.json_types import INTEGER_MAX, Input
 from projections.rooms.domain.limits import DATES_MAX
 from projections.rooms.domain.name_matching import name_key
 from projections.rooms.domain.periods import Times
-from projections.rooms.domain.recent_characters import has_recent_characters
 from projections.rooms.domain.requested_dates import dated_spans, resolve_dates
 from projections.rooms.domain.requirements import DatedSpan, Requirements, dated_span_text, section_name
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar

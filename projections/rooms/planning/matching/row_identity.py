@@ -19,6 +19,8 @@ _LEVELS: Final = re.compile(r"\d+|\b(?:[ivx]+|\w)\b")
 _COURSE_CODE: Final = re.compile(r"\s*([^\W\d_]+)[\s-]*(\d{3,}[^\W_]*(?:[.-]\d+)*)")
 """Letters and at least three digits, as in `BIOL 1400`. `Year 1` is no code."""
 
+_NUMBER_WITH_SUFFIX: Final = re.compile(r"\d[^\W_]*")
+
 _TYPO_SIMILARITY_MIN: Final = 0.85
 
 
@@ -83,13 +85,15 @@ def is_renamed(row: Listed, booking: Listed, *, has_stable_id: bool) -> bool:
 
 
 def is_typo(name: str, other: str) -> bool:
-    if levels_in(name) != levels_in(other):
-        return False
-    return SequenceMatcher(None, normalize_name(name), normalize_name(other)).ratio() >= _TYPO_SIMILARITY_MIN
+    name = normalize_name(name)
+    other = normalize_name(other)
+    has_same_level = _LEVELS.findall(name) == _LEVELS.findall(other)
+    return has_same_level and SequenceMatcher(None, name, other).ratio() >= _TYPO_SIMILARITY_MIN
 
 
-def levels_in(name: str) -> tuple[str, ...]:
-    return tuple(_LEVELS.findall(normalize_name(name)))
+def numbers_in(name: str) -> tuple[str, ...]:
+    """Return a name's numbers with the letters that follow them, because `BIO 140L` is not `BIO 140`."""
+    return tuple(_NUMBER_WITH_SUFFIX.findall(normalize_name(name)))
 
 
 def has_become_exam_or_course(row: Listed, booking: Listed, *, has_same_id: bool) -> bool:

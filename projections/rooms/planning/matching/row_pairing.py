@@ -27,7 +27,7 @@ from projections.rooms.planning.matching.row_identity import (
     has_become_exam_or_course,
     is_renamed,
     is_typo,
-    levels_in,
+    numbers_in,
 )
 from projections.rooms.planning.matching.unstated_fields import keeps_dates, states_field
 from projections.rooms.planning.term_bookings import TermBooking
@@ -285,7 +285,7 @@ class RowPairing:
 
         def key(item: Item) -> Hashable:
             times = self._coming_meetings(item) or item.origin.times  # a list may omit the meetings that are over
-            return item.request.faculty_id, times, levels_in(item.names[0])
+            return item.request.faculty_id, times, numbers_in(item.names[0])
 
         rows = self._pool.open_rows()
         bookings = _with_origins(self._active)

@@ -4,9 +4,9 @@ import pytest
 
 from ops.lists.faculty_lookup import FacultyResolver
 from ops.lists.list_options import TermDetails
+from ops.lists.recent_characters import StoredNames
 from ops.services.imports.import_preview import unreadable_row_sections
 from ops.services.imports.section_list_parser import Section, parse_section_list
-from projections.rooms.domain.recent_characters import StoredNames
 from projections.rooms.history.booking import CONFIRMED
 from tests.laws.campus import TERM, run_command
 from tests.laws.timetable import read_timetable

@@ -204,7 +204,7 @@ def test_tables_explanations_and_spreadsheets_have_one_time_zone_and_name_it(his
         assert "1969-12-31 21:00:01 America/Santiago" in process.stderr
         assert "1969-12-31 21:00:01 " in process.stdout
     sheet = BytesIO(xlsx_output(history, "allocations", **santiago))
-    header, row = CalamineWorkbook.from_filelike(sheet).get_sheet_by_index(0).to_python()
+    header, row = CalamineWorkbook.from_filelike(sheet).get_sheet_by_index(0, load_merged_cells=False).to_python()
     assert row[header.index("confirmed")] == datetime(1969, 12, 31, 21, 0, 1)  # noqa: DTZ001
     assert b"(America/Santiago)" in ZipFile(sheet).read("xl/styles.xml")
     [line] = json_lines(aulario("allocations", "--dir", history, "-o", "json", environ=santiago).stdout)
@@ -222,7 +222,7 @@ def test_log_given_by_path_uses_its_clusters_time_zone(history: Path) -> None:
 def test_times_are_dates_in_a_spreadsheet(history: Path) -> None:
     header, row = (
         CalamineWorkbook.from_filelike(BytesIO(xlsx_output(history, "allocations", TZ="America/Bogota")))
-        .get_sheet_by_index(0)
+        .get_sheet_by_index(0, load_merged_cells=False)
         .to_python()
     )
     values = dict(zip(header, row, strict=True))

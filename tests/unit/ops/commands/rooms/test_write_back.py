@@ -60,7 +60,11 @@ def results(campus, text, **options):
 
 
 def cells(data, sheet=0):
-    return CalamineWorkbook.from_filelike(BytesIO(data)).get_sheet_by_index(sheet).to_python(skip_empty_area=False)
+    return (
+        CalamineWorkbook.from_filelike(BytesIO(data))
+        .get_sheet_by_index(sheet, load_merged_cells=False)
+        .to_python(skip_empty_area=False)
+    )
 
 
 def test_every_row_gets_its_room_or_the_reason_why_it_has_none():
