@@ -171,7 +171,8 @@ class ListComparison:
 
     def unbooked_sections(self, rows: Sequence[ListRow]) -> tuple[str, ...]:
         """Return the sections of these rows that had no booking at all before the import."""
-        return tuple(dict.fromkeys(name for row in rows for name in row.names if name not in self._booked_names))
+        names = (name for row in rows if not row.has_similar_name for name in row.names)
+        return tuple(dict.fromkeys(name for name in names if name not in self._booked_names))
 
     @cached_property
     def _booked_names(self) -> set[str]:

@@ -17,7 +17,7 @@ class ListRow:
     - `former`: the bookings that only a new request can replace, because they are divided or combined differently
     - `candidates`: the bookings of which it is unclear whether the row stands for one
     - `misread_as`: the request, under a shorter name, with which an earlier release gave it no room of its own
-    - `has_similar_name`: only a person can tell whether it is `booking` under a corrected name, or another class
+    - `has_similar_name`: only a person can tell whether it is its booking under a corrected name, or another class
     - `leaving`: the faculty id and name of each member to remove from its cross-listed class
     - `counts_as_short`: set by `ListKind` if the booking that it continues, or its list, decides instead of its length
     """

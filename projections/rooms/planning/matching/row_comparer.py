@@ -143,6 +143,10 @@ class RowComparer:
             return RowComparison(row.request, earlier_booking)
         if row.candidates:
             return self.report_conflict(row, Conflict.AMBIGUOUS, row.candidates)
+        if row.has_similar_name and not self._may_adopt_booking(row):
+            similar = row.booking or row.former[0]
+            changes = list(self._merger.describe(row, similar, self._merger.changed_fields(row, similar)))
+            return self.report_conflict(row, Conflict.SIMILAR_NAME, [similar], changes)
         if row.former and not row.classmates:
             return self._compare_regrouped_row(row)
         booking = row.booking
@@ -158,9 +162,6 @@ class RowComparer:
             if _is_exam_booked_weekly(row, booking) and not self._may_adopt_booking(row):
                 changes = list(self._merger.describe(row, booking, [DATES]))
                 return self.report_conflict(row, Conflict.MISREAD, [booking], changes)
-            if row.has_similar_name and not self._may_adopt_booking(row):
-                changes = list(self._merger.describe(row, booking, self._merger.changed_fields(row, booking)))
-                return self.report_conflict(row, Conflict.SIMILAR_NAME, [booking], changes)
             return self._compare_booked(row, booking)
         # The row equals a booking from outside its list. A list that gets a name keeps what it booked without one.
         if booking.is_imported and not booking.origin.list_name and self._options.changes_bookings:

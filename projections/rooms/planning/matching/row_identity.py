@@ -13,13 +13,11 @@ from projections.rooms.domain.requested_dates import is_single_date
 from projections.rooms.planning.imported_request import CALENDAR_DATES, ImportedRequest
 
 _LAST_NUMBER: Final = re.compile(r"(?<!\d)\d{1,9}$")
-_LEVELS: Final = re.compile(r"\d+|\b(?:[ivx]+|\w)\b")
+LEVELS: Final = re.compile(r"\d+|\b(?:[ivx]+|\w)\b")
 """The parts of a name in which one character makes another course: Physics 2, Physics II, Physics B."""
 
 _COURSE_CODE: Final = re.compile(r"\s*([^\W\d_]+)[\s-]*(\d{3,}[^\W_]*(?:[.-]\d+)*)")
 """Letters and at least three digits, as in `BIOL 1400`. `Year 1` is no code."""
-
-_NUMBER_WITH_SUFFIX: Final = re.compile(r"\d[^\W_]*")
 
 _TYPO_SIMILARITY_MIN: Final = 0.85
 
@@ -77,23 +75,18 @@ def is_renamed(row: Listed, booking: Listed, *, has_stable_id: bool) -> bool:
     old, new = booking.request, row.request
     has_same_hours = row.origin.times.hours == booking.origin.times.hours
     is_same_course = course_code(new.program) == course_code(old.program)
-    is_related = is_same_course or is_typo(new.program, old.program) or is_typo(row.names[0], booking.names[0])
+    is_related = is_same_course or _is_typo(new.program, old.program) or _is_typo(row.names[0], booking.names[0])
     if has_stable_id:
         return is_related or has_same_hours
     # Row 7 is often another section after an edit, so a row number needs two clues.
     return (is_related and has_same_hours) or (is_same_course and new.requirements.group == old.requirements.group)
 
 
-def is_typo(name: str, other: str) -> bool:
+def _is_typo(name: str, other: str) -> bool:
     name = normalize_name(name)
     other = normalize_name(other)
-    has_same_level = _LEVELS.findall(name) == _LEVELS.findall(other)
+    has_same_level = LEVELS.findall(name) == LEVELS.findall(other)
     return has_same_level and SequenceMatcher(None, name, other).ratio() >= _TYPO_SIMILARITY_MIN
-
-
-def numbers_in(name: str) -> tuple[str, ...]:
-    """Return a name's numbers with the letters that follow them, because `BIO 140L` is not `BIO 140`."""
-    return tuple(_NUMBER_WITH_SUFFIX.findall(normalize_name(name)))
 
 
 def has_become_exam_or_course(row: Listed, booking: Listed, *, has_same_id: bool) -> bool:

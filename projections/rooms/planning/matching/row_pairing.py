@@ -21,14 +21,8 @@ from projections.rooms.planning.matching.misread_rows import (
 from projections.rooms.planning.matching.pairing_pool import Item, PairingPool, PairTest, weekly_key
 from projections.rooms.planning.matching.regrouping import Regrouping, Section, sections_of
 from projections.rooms.planning.matching.reinterpreted_rows import pair_reinterpreted, pair_reinterpreted_at_other_hours
-from projections.rooms.planning.matching.row_identity import (
-    RowIds,
-    course_code,
-    has_become_exam_or_course,
-    is_renamed,
-    is_typo,
-    numbers_in,
-)
+from projections.rooms.planning.matching.row_identity import RowIds, course_code, has_become_exam_or_course, is_renamed
+from projections.rooms.planning.matching.similar_names import SimilarNames
 from projections.rooms.planning.matching.unstated_fields import keeps_dates, states_field
 from projections.rooms.planning.term_bookings import TermBooking
 
@@ -93,7 +87,7 @@ class RowPairing:
         self._pair_changed_rows(ids)
         self._pair_renamed_rows(ids)
         self._pair_by_id_alone(ids)
-        self._pair_similar_names(ids)
+        SimilarNames(self._pool, ids, self._coming_meetings).pair(_with_origins(self._active))
 
     def pair_misread_exams(self) -> None:
         """Pair the exams whose dates an earlier release dropped with the weekly bookings that it made of them."""
@@ -275,26 +269,6 @@ class RowPairing:
         # A request without rooms has nothing to lose. Left over, it would claim the row if its old name returned.
         ended = [booking for booking in self._ended if booking.request.faculty_id in self.faculty_ids]
         pool.pair_unambiguous_matches(ended, ids.stable_id, _may_be_same_activity)
-
-    def _pair_similar_names(self, ids: RowIds) -> None:
-        """Keep a corrected name from booking its class twice. `Macroeconomics` is just as near to `Microeconomics`."""
-
-        def is_match(row: ListRow, booking: TermBooking) -> bool:
-            is_similar = row.names != booking.names and is_typo(row.names[0], booking.names[0])
-            return is_similar and is_same_activity(row, booking) and not ids.are_different_sections(row, booking)
-
-        def key(item: Item) -> Hashable:
-            times = self._coming_meetings(item) or item.origin.times  # a list may omit the meetings that are over
-            return item.request.faculty_id, times, numbers_in(item.names[0])
-
-        rows = self._pool.open_rows()
-        bookings = _with_origins(self._active)
-        # A section's parallel classes differ in their rooms or sizes.
-        self._pool.pair_unambiguous_matches(bookings, lambda item: (key(item), item.origin.room), is_match)
-        self._pool.pair_unambiguous_matches(bookings, lambda item: (key(item), item.origin.seats), is_match)
-        self._pool.pair_unambiguous_matches(bookings, key, is_match)
-        for row in rows:
-            row.has_similar_name = row.booking is not None
 
 
 def _latest_of_each_row(withdrawn: Sequence[TermBooking]) -> list[TermBooking]:

@@ -155,6 +155,48 @@ def test_keep_mine_keeps_the_name(misspelled):
     assert (misspelled.status, misspelled.questions(), timetable(misspelled)) == (0, [], before)
 
 
+def test_kept_name_does_not_ask_for_a_second_booking(misspelled):
+    misspelled.send(ranged("Algebra", "Mo 8-10"))
+    assert "by hand" not in run_command("today").stdout
+    misspelled.run("settle", "Algebre 1", "--keep-mine")
+    assert "no booking" not in run_command("import", "list.csv", "--faculty", 1, "--yes").stdout
+
+
+@pytest.mark.parametrize("answer", ["--keep-mine", "--use-list"])
+def test_row_is_asked_about_again_if_it_then_gets_other_hours(misspelled, answer):
+    misspelled.send(ranged("Algebra", "Mo 8-10"))
+    misspelled.run("settle", "Algebre 1", answer)
+    assert misspelled.send(ranged("Algebra", "Tu 8-10")) == ["conflicting"]
+    misspelled.run("settle", "Algebre 1", "--use-list")
+    misspelled.send(ranged("Algebra", "Tu 8-10"))
+    assert (booked_names(misspelled), misspelled.times("Alg", 2)) == (["Algebra 1"], ["Tu 8"])
+
+
+@pytest.mark.parametrize(("old", "new"), [("Fisika", "Fisica"), ("Philosofy", "Philosophy"), ("BIO 101", "BIOL 101")])
+def test_short_names_are_near_too(office, old, new):
+    office.send(ranged(old, "Mo 8-10"))
+    assert office.send(ranged(new, "Mo 8-10")) == ["conflicting"]
+
+
+def test_equal_numbers_make_no_names_near(office):
+    office.send(ranged("MATH 101000", "Mo 8-10"))
+    assert office.send(ranged("CHEM 101000", "Mo 8-10")) == ["new"]
+
+
+@pytest.mark.parametrize("options", [("--cross-listed",), ("--cross-listed", "--release-missing"), ()])
+def test_class_whose_names_are_all_corrected_is_a_question(office, options):
+    def rows(course):
+        return "".join(ranged(f"{course} {part}", "Mo 8-10", students=10, room="Small") for part in "AB")
+
+    office.send(rows("Marketting"), "--keep-rooms", "--cross-listed")
+    office.cancel("Marketting", day(3))
+    assert set(office.send(rows("Marketing"), "--keep-rooms", *options)) == {"conflicting"}
+    office.run("settle", "Marketting A 1", "--use-list")
+    office.send(rows("Marketing"), "--keep-rooms", *options)
+    assert all(name.startswith("Marketing") for name in booked_names(office))
+    assert office.times("Mar", 2) and not office.times("Mar", 3)
+
+
 def test_replace_renames_without_a_question(misspelled):
     assert misspelled.send(ranged("Algebra", "Mo 8-10"), "--replace") == ["changed"]
     assert (booked_names(misspelled), len(timetable(misspelled))) == (["Algebra 1"], 9)
@@ -180,10 +222,11 @@ def test_each_parallel_class_of_a_respelled_section_is_a_question(office):
     "rows",
     [
         ranged("Physics II", "Mo 8-10"),
+        ranged("Music I", "Mo 8-10"),
         ranged("Physic I", "Tu 8-10"),
         ranged("Physic I", "Mo 8-10") + ranged("Physics I", "Mo 8-10"),
     ],
-    ids=["other level", "other times", "not missing"],
+    ids=["other level", "other name", "other times", "not missing"],
 )
 def test_other_rows_are_new(office, rows):
     office.send(ranged("Physics I", "Mo 8-10"))
