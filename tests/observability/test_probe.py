@@ -3,10 +3,10 @@
 import os
 import shutil
 import subprocess
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
-from urllib.error import URLError
+from urllib.error import HTTPError, URLError
 
 import pytest
 from click.testing import CliRunner
@@ -78,8 +78,13 @@ def test_invalid_options_are_refused(tmp_path, options, message):
 
 
 def query(url, expr):
-    with suppress(URLError):  # Prometheus is still starting
+    """Return None while Prometheus is starting."""
+    try:
         return ask(url, expr)
+    except HTTPError as response:
+        response.close()
+    except URLError:
+        pass
 
 
 @pytest.mark.skipif(

@@ -505,7 +505,7 @@ def test_operators_make_links_that_open_a_session_of_30_days(browse, visit):
     operator.fill("[type=search]:not(#site-search)", "lui")
     operator.press_enter("[type=search]:not(#site-search)")
     assert operator.url.endswith("/mensajes?q=lui")
-    operator.click("Crear un enlace para luis")
+    operator.click("Crear enlace para luis")
     shown = visit.show(operator)
     lead, link_box = (shown.locator(selector).bounding_box() for selector in (".lead", ".note"))
     assert link_box["y"] - lead["y"] - lead["height"] > 10, "the box of the link touches the text above it"
