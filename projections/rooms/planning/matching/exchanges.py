@@ -8,7 +8,7 @@ from collections.abc import Collection, Sequence
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.planning.connected_groups import connected_groups
 from projections.rooms.planning.matching.comparison_results import Conflict, RowComparison
-from projections.rooms.planning.matching.regrouping import Exchange, has_edited_meetings
+from projections.rooms.planning.matching.regrouping import Exchange
 from projections.rooms.planning.matching.row_changes import ROOM
 from projections.rooms.planning.matching.row_comparer import RowComparer
 from projections.rooms.planning.matching.row_merger import RowMerger
@@ -47,7 +47,8 @@ class ExchangeFinder:
             self._accept_finished_parts(group, active, running_sections)
             conflict = self._find_conflict(group, active)
             if conflict is None:
-                exchanges.append(Exchange(sorted(row.index for row in group), any(map(self._is_edited, active))))
+                has_edits = any(map(self._comparer.inheritance.has_edits, active))
+                exchanges.append(Exchange(sorted(row.index for row in group), has_edits))
             else:
                 self._share_conflict(group, conflict)
         return exchanges
@@ -60,11 +61,6 @@ class ExchangeFinder:
             if edits is not None and edits.released:
                 predecessors[row.index] = [(old.faculty_id, old.transaction_id) for old in edits.released]
         return [Exchange(sorted(group), is_edited=True) for group in connected_groups(predecessors)]
-
-    def _is_edited(self, booking: TermBooking) -> bool:
-        if self._merger.corrected_fields(booking) or booking.is_moved_by_hand:
-            return True
-        return has_edited_meetings(booking, self._term, self._since)
 
     def _accept_finished_parts(
         self, group: Sequence[ListRow], active: Sequence[TermBooking], running_sections: Collection[tuple[str, ...]]

@@ -53,6 +53,11 @@ class EditInheritance:
             fields.discard(ACCOUNTS)
         return fields
 
+    def has_edits(self, booking: TermBooking) -> bool:
+        if self._merger.corrected_fields(booking) or booking.is_moved_by_hand:
+            return True
+        return has_edited_meetings(booking, self._term, self._since)
+
     def was_released_with_edits(self, booking: TermBooking) -> bool:
         """Return whether a booking had edits, or had moved for a closure, when an import released it as missing."""
         if booking.outcome.seq not in self._history.last_states or not booking.has_origin:

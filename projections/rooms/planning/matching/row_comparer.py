@@ -143,8 +143,7 @@ class RowComparer:
             return RowComparison(row.request, earlier_booking)
         if row.candidates:
             return self.report_conflict(row, Conflict.AMBIGUOUS, row.candidates)
-        if row.has_similar_name and not self._may_adopt_booking(row):
-            similar = row.booking or row.former[0]
+        if row.has_similar_name and (similar := self._find_booking_in_doubt(row)):
             changes = list(self._merger.describe(row, similar, self._merger.changed_fields(row, similar)))
             return self.report_conflict(row, Conflict.SIMILAR_NAME, [similar], changes)
         if row.former and not row.classmates:
@@ -167,6 +166,15 @@ class RowComparer:
         if booking.is_imported and not booking.origin.list_name and self._options.changes_bookings:
             return self._adopt_booking(row, booking, [FieldChange(LIST, "", self._options.list_name)])
         return RowComparison(row.request, booking)
+
+    def _find_booking_in_doubt(self, row: ListRow) -> TermBooking | None:
+        """Return the booking with nearly a row's name, if it matters whether the two are the same class."""
+        if self._may_adopt_booking(row):
+            return None
+        booking = row.booking or row.former[0]
+        # A complete list would release the booking anyway, so only a person's edits and decisions are at stake.
+        has_stake = self.inheritance.has_edits(booking) or booking.origin.question
+        return booking if has_stake or not self._options.releases_missing else None
 
     def list_overrides_booking(self, row: ListRow) -> bool:
         return bool(self._options.replaces) or row.index in self._answers.overruled

@@ -37,7 +37,7 @@ class RowPairing:
        precede renamed rows, so that a new `Art 02` cannot take the booking of `Art 01`, which has moved to Tuesday.
     3. Renamed rows and rows of another faculty, which need two weaker clues, such as a row number and the same hours.
     4. Rows that share only an id with a booking. This is late because registrars reuse ids, and changes no room.
-    5. Rows that have a booking's times and nearly its name. They become questions.
+    5. Rows that have a booking's times and nearly its name. They usually become questions.
 
     In each phase, the active bookings precede the ended ones, which were denied or released by hand. A row needs its
     ended booking too, or it would count as new, and revive a class that was cancelled.

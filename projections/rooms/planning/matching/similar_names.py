@@ -1,7 +1,7 @@
 """Pair a new row with a missing booking that has its faculty and times, and nearly its name.
 
 Otherwise a corrected name would book its class twice. But `Macroeconomics` is just as near to `Microeconomics`, so
-every such pair becomes a question.
+such a pair usually becomes a question.
 """
 
 import re

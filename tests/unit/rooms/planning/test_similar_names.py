@@ -139,6 +139,19 @@ def test_nearly_the_name_of_a_missing_booking_is_a_question(misspelled, options)
     assert [question[:2] for question in misspelled.questions()] == [("Algebre 1", "similar_name")]
 
 
+def test_complete_list_renames_a_booking_without_edits(office):
+    office.send(ranged("Algebre", "Mo 8-10"))
+    assert office.send(ranged("Algebra", "Mo 8-10"), "--release-missing") == ["changed"]
+    assert (office.status, booked_names(office)) == (0, ["Algebra 1"])
+
+
+def test_complete_list_does_not_rename_a_booking_whose_name_was_kept(office):
+    office.send(ranged("Algebre", "Mo 8-10"))
+    office.send(ranged("Algebra", "Mo 8-10"))
+    office.run("settle", "Algebre 1", "--keep-mine")
+    assert office.send(ranged("Algebra", "Mo 8-10", students=25), "--release-missing") == ["conflicting"]
+
+
 def test_use_list_renames_the_booking_and_keeps_its_edits(misspelled):
     misspelled.send(ranged("Algebra", "Mo 8-10", students=25))
     misspelled.run("settle", "Algebre 1", "--use-list")
