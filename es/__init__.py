@@ -4,7 +4,3 @@ It works with bytes, sequence numbers, epochs and clock readings passed in as ar
 ZeroMQ or Prometheus. An application supplies a `Machine` (`es.machine`); the processes in `nodes` supply sockets and
 disks.
 """
-
-from es.compat.import_hooks import serve_old_names
-
-serve_old_names(__name__)

@@ -7,9 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from es.compat.import_hooks import PACKAGES
-
 ROOT = Path(__file__).parents[2]
+PACKAGES = ("es", "projections", "nodes", "ops")
 
 
 @pytest.fixture(scope="module")

@@ -9,7 +9,6 @@ patches methods while it is applied:
 
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager
-from types import FunctionType
 from typing import Any, NamedTuple
 
 from es.replication import in_sync_set, primary, progress
@@ -49,11 +48,7 @@ def apply_mutant(mutant: Mutant | None) -> Iterator[None]:
     no_assertions = (Replica, "_assert_invariants", lambda _self: None)
     changes = []
     for owner, name, replacement in (*mutant.changes, no_assertions) if mutant is not None else ():
-        original = vars(owner)[name]
-        names = [name]
-        if isinstance(original, FunctionType | property):  # if it was renamed, it has two names (`es.compat`)
-            names = [alias for alias, member in vars(owner).items() if member is original]
-        changes += [(owner, alias, original, replacement) for alias in names]
+        changes.append((owner, name, vars(owner)[name], replacement))
     try:
         for owner, name, _, replacement in changes:
             setattr(owner, name, replacement)

@@ -16,7 +16,7 @@ OPTIONAL_PACKAGES = {
     "asyncio", "babel", "chardet", "cryptography", "icalendar", "jinja2", "markupsafe", "multiprocessing",
     "prometheus_client", "python_calamine", "rich", "starlette", "structlog", "uvicorn", "xlsxwriter",
 }  # fmt: skip
-NEVER_NEEDED = {*OPTIONAL_PACKAGES, "ops.compat.moved_modules", "projections.rooms.planning"}
+NEVER_NEEDED = {*OPTIONAL_PACKAGES, "projections.rooms.planning"}
 SHORT_COMMAND = {*NEVER_NEEDED, "http.client", "ops.lists", "ops.cluster.launcher"}
 NO_THREAD_POOL = {*SHORT_COMMAND, "concurrent.futures", "logging"}
 LOG_READER = {*NO_THREAD_POOL, "msgspec", "projections.rooms.state", "socket", "zmq"}

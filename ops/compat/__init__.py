@@ -1,1 +1,0 @@
-"""What exists only so that programs written against earlier releases keep working. See `es.compat`."""
