@@ -5,11 +5,11 @@ from datetime import date, timedelta
 from uuid import uuid4
 
 from nodes.config.web_interfaces import WebInterfaceConfig
+from nodes.replication.status_client import fetch_status
 from nodes.rooms import principals
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.messages import RulesRequest
-from ops.cluster.status_polling import fetch_status
 from ops.config.web_address import local_web_interface
 from ops.lab.scratch_directory import find_free_base_port
 from projections.rooms.commands import Answer, Proposal, Reserve

@@ -7,7 +7,7 @@ import msgspec
 from aulario._library.errors import Error, Refused
 from aulario._library.writing import Writer
 from nodes.rooms.clients.operator_client import correction_request
-from nodes.rooms.wire.schema import Res
+from nodes.rooms.wire.messages import Res
 from ops.config.time_zone import current_moment
 from ops.errors import UNREACHABLE
 from ops.services.client_calls.arguments import require_faculty

@@ -18,8 +18,8 @@ from aulario._library.results import RESULT_TYPES
 from aulario._library.writing import Writer
 from es.errors import LogError
 from nodes.config.cluster import ConfigError
-from nodes.keys.public_keys import KeysError
-from nodes.rooms.wire.schema import FORBIDDEN
+from nodes.keys.key_file import KeysError
+from nodes.rooms.wire.messages import FORBIDDEN
 from ops.errors import UNREACHABLE, USAGE, OperationError
 from ops.log.log_source import LogOutdated
 from ops.services.client_calls.arguments import argument_of_field, parse_arguments

@@ -8,7 +8,8 @@ from es.replication.data_node import DataNode
 from es.replication.effects import BUSY, ClientAnswer, Refusal
 from es.replication.events import ReadConfirmed
 from es.replication.messages import ENGINE, NUMBER_END
-from es.replication.primary import PendingRead, PrimaryRole
+from es.replication.primary import PrimaryRole
+from es.replication.read_queue import PendingRead
 
 
 class ExternalLogPrimary(PrimaryRole):

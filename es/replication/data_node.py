@@ -29,10 +29,7 @@ from es.replication.messages import (
     unpack_challenge,
     unpack_register,
 )
-from es.replication.metadata_keys import CHALLENGE
-from es.replication.metadata_keys import PROMISED as PROMISED
-from es.replication.metadata_keys import PROPOSED as PROPOSED
-from es.replication.metadata_keys import REGISTER as REGISTER
+from es.replication.metadata_keys import CHALLENGE, PROMISED, PROPOSED, REGISTER
 from es.replication.timing import Timing
 from es.replication.witness_replies import OutstandingRequests
 

@@ -14,8 +14,7 @@ import msgpack
 
 from es.codec import HASH_BYTES
 from es.errors import RemoteProtocolError
-from es.limits import CHECKPOINT_BYTES_MAX, FETCH_BATCHES_MAX, MEMBERS_MAX
-from es.limits import NAME_CHARS_MAX as NAME_CHARS_MAX
+from es.limits import CHECKPOINT_BYTES_MAX, FETCH_BATCHES_MAX, MEMBERS_MAX, NAME_CHARS_MAX
 from es.safe_msgpack import unpack_single_value
 
 LIFE_CHARS_MAX = 2 * NAME_CHARS_MAX

@@ -46,13 +46,8 @@ from es.replication.messages import (
     RolledBack,
     sorted_members,
 )
-from es.replication.progress import DISKS_HEARD_MAX as DISKS_HEARD_MAX
-from es.replication.progress import MEMBERS_HEARD_MAX as MEMBERS_HEARD_MAX
-from es.replication.progress import InFlightBatch as InFlightBatch
-from es.replication.progress import PeerProgress as PeerProgress
-from es.replication.progress import ProgressTracker
-from es.replication.read_queue import PendingRead as PendingRead
-from es.replication.read_queue import ReadQueue
+from es.replication.progress import InFlightBatch, PeerProgress, ProgressTracker
+from es.replication.read_queue import PendingRead, ReadQueue
 
 BATCH_ROOM_BYTES = 2 * ENTRY_BYTES_MAX
 """The free space that a batch needs to accept another request, so that a usual request's events fit."""

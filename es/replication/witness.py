@@ -30,12 +30,9 @@ from es.replication.messages import (
     Registered,
     Unregistered,
 )
-from es.replication.rebuild import KnownRegisters as KnownRegisters
-from es.replication.rebuild import Rebuild
-from es.replication.rebuild import members_to_consult as members_to_consult
-from es.replication.rebuild import newest_known_register as newest_known_register
-from es.replication.rebuild import read_known_registers as read_known_registers
-from es.replication.rebuild import rebuild_register as rebuild_register
+from es.replication.rebuild import (
+    Rebuild,
+)
 from es.replication.stuck_primary import StuckPrimaryDetector
 from es.replication.timing import Timing
 

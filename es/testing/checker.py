@@ -17,13 +17,13 @@ from typing import NamedTuple
 
 from es.codec import Batch
 from es.log.base import EventLog
-from es.replication.data_node import PROPOSED, REGISTER
 from es.replication.events import APPLICATION, OutageExtended, decode_event
 from es.replication.fold import Fold
 from es.replication.log_invariants import check_history
 from es.replication.messages import Member, Register
+from es.replication.metadata_keys import PROPOSED, REGISTER
+from es.replication.rebuild import KnownRegisters, members_to_consult, newest_known_register, read_known_registers
 from es.replication.replica import Replica
-from es.replication.witness import KnownRegisters, members_to_consult, newest_known_register, read_known_registers
 from es.testing.disk import CorruptibleLog, SimulatedDisk
 
 

@@ -12,7 +12,6 @@ from es.codec import Batch
 from es.log.base import EventLog
 from es.log.snapshot import SnapshotUnusable, restore_copy
 from es.machine import Machine
-from es.replication.data_node import PROMISED
 from es.replication.effects import (
     WITNESS,
     ApplicationFailed,
@@ -41,6 +40,7 @@ from es.replication.messages import (
     sorted_members,
     unpack,
 )
+from es.replication.metadata_keys import PROMISED
 from es.replication.replica import Replica
 from es.replication.role_transitions import Role
 from es.replication.timing import Timing

@@ -28,8 +28,7 @@ from es.replication.metadata_keys import REGISTER
 from es.replication.role_transitions import Role
 from es.replication.timing import Timing
 from es.replication.witness import Witness, WitnessEffect
-from es.testing.cluster import CLUSTER_ID, PEER, PendingRegisterWrite, SimulatedCluster, SimulatedNode, Workload
-from es.testing.cluster import READER as READER
+from es.testing.cluster import CLUSTER_ID, PEER, READER, PendingRegisterWrite, SimulatedCluster, SimulatedNode, Workload
 from es.testing.fault_profile import CALM, FaultProfile
 
 REQUESTS: Final = "requests"

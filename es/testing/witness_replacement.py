@@ -7,8 +7,8 @@ from typing import Any, NamedTuple
 from es.replication.clock_reading import LONG_AGO_US
 from es.replication.effects import WITNESS
 from es.replication.messages import Message, RebuildChallenge, sender_of
-from es.replication.rebuild import Rebuild
-from es.replication.witness import SendReply, Witness, members_to_consult, read_known_registers
+from es.replication.rebuild import Rebuild, members_to_consult, read_known_registers
+from es.replication.witness import SendReply, Witness
 from es.testing.cluster import CLUSTER_ID, SimulatedCluster
 from es.testing.faulty_cluster import FaultyCluster
 from es.testing.ledger_workload import LedgerLoad

@@ -11,10 +11,10 @@ from es.replication.clock_reading import ClockReading
 from nodes.chat.wire import decode_reply, encode_request
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.principals import Principal
-from nodes.process.loop import Loop, drain
+from nodes.process.loop import Loop, Socket, drain
 from nodes.transport.curve import CurveSecurity, security_of
 from nodes.transport.reconnect_watchdog import Reconnector
-from nodes.transport.sockets import Context, Socket, connect_request_dealer, send_parts
+from nodes.transport.sockets import Context, connect_request_dealer, send_parts
 
 UNHEARD_MAX: Final = 64
 """Queue limit of a connection, in messages. Requests are periodic, so lost ones are sent again."""

@@ -24,7 +24,8 @@ from nodes.chat.wire import (
     Unfollow,
     Unlock,
 )
-from nodes.transport.authorization import HEARTBEATS, NOTHING, REQUESTS, RolePermissions
+from nodes.transport.authorization import NOTHING, REQUESTS, RolePermissions
+from nodes.transport.listener_names import HEARTBEATS
 from projections.chat.group_membership import (
     BeginEpoch,
     Confirm,

@@ -25,9 +25,9 @@ from nodes.chat.wire import BUSY, NO_QUORUM, NOT_ACTIVE, NOT_KNOWN, UNREACHABLE,
 from nodes.config.cluster import ClusterConfig, http_address
 from nodes.keys.allow_list_watcher import AllowListWatcher
 from nodes.keys.principals import Principal, principal
-from nodes.process.loop import drain
+from nodes.process.loop import Socket, drain
 from nodes.transport.curve import security_of
-from nodes.transport.sockets import Context, Socket, connect_request_dealer, context, follow_host_name, send_parts
+from nodes.transport.sockets import Context, connect_request_dealer, context, follow_host_name, send_parts
 
 RETRY_AFTER_S: Final = 0.5
 """Timeout of one attempt, after which the service is looked up again and the request is resent."""

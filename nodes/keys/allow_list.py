@@ -9,11 +9,10 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from nodes.keys.file_permissions import KeysUntrusted, check_directory_trusted, trusted_owners
-from nodes.keys.key_file import KeysDamaged
+from nodes.keys.key_file import KeysDamaged, KeysError
 from nodes.keys.principals import Principal
 from nodes.keys.public_keys import (
     ALLOWED_FILES_MAX,
-    KeysError,
     PublicKeys,
     allowed_directory,
     file_name,

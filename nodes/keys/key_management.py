@@ -18,12 +18,11 @@ from typing import NamedTuple
 
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.allow_list import AllowList
-from nodes.keys.key_file import KeysDamaged
+from nodes.keys.key_file import KeysDamaged, KeysError
 from nodes.keys.keys_lock import lock_key_directory
 from nodes.keys.principals import WITNESS, Principal, server
 from nodes.keys.public_keys import (
     CREATED_FORMAT,
-    KeysError,
     PublicKeys,
     add_to_allow_list,
     file_name,

@@ -32,6 +32,7 @@ from es.atomic_files import remove_file
 from nodes.keys.file_permissions import ALLOWED, check_not_writable_by_others
 from nodes.keys.key_file import (
     ED25519_BYTES,
+    KeysError,
     create_marker_file,
     decode_z85,
     malformed_key_error,
@@ -41,7 +42,6 @@ from nodes.keys.key_file import (
     read,
     store,
 )
-from nodes.keys.key_file import KeysError as KeysError
 from nodes.keys.principals import Kinds, Principal, principal
 
 ALLOWED_FILES_MAX: Final = 10_000

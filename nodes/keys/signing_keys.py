@@ -4,7 +4,7 @@ from pathlib import Path
 
 from nodes.keys import principals
 from nodes.keys.allow_list_watcher import AllowListWatcher
-from nodes.keys.public_keys import KeysError
+from nodes.keys.key_file import KeysError
 from nodes.keys.secret_keys import State, load_secret, secret_file_version
 from nodes.process.logs import logger
 

@@ -12,9 +12,10 @@ from nodes.config.cluster import ServerConfig
 from nodes.process.loop import Loop
 from nodes.replication.application import ApplicationFrontend
 from nodes.replication.heartbeat_schedule import HeartbeatSchedule
-from nodes.transport import authorization, sockets
+from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.listener import PEER_FULL, Listener
+from nodes.transport.listener_names import HEARTBEATS, REQUESTS
 from nodes.transport.sockets import Context
 
 
@@ -47,13 +48,13 @@ class ClientSockets:
         context, server, security = self._context, self._server_config, self._authenticator.security
         open_listener = partial(Listener, authenticator=self._authenticator, loop=self._loop, context=context)
         self._heartbeat_listener = open_listener(
-            authorization.HEARTBEATS,
+            HEARTBEATS,
             sockets.bind_heartbeat_publisher(context, server.heartbeats, security),
             on_subscribed=self._heartbeat_schedule.hasten,  # a new client sends nothing before its first heartbeat
         )
         self._listeners.append(self._heartbeat_listener)
         requests = sockets.bind_request_router(context, server.requests, security)
-        self._frontend.door = open_listener(authorization.REQUESTS, requests, on_ready=self._on_ready)
+        self._frontend.door = open_listener(REQUESTS, requests, on_ready=self._on_ready)
         self._listeners.append(self._frontend.door)
         self.address = urlsplit(sockets.bound_endpoint(requests)).hostname or ""
         """The address on which clients are served, even if the configuration has a host name."""

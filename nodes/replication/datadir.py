@@ -18,11 +18,10 @@ from es.log.base import LogWrite, NodeIdentity
 from es.log.directory_lock import DirectoryLock
 from es.log.lmdb_log import LmdbLog
 from es.log.verify import verify_in_child
-from es.replication.data_node import PROPOSED, REGISTER
 from es.replication.messages import ENGINE, Member, RebuildChallenge, Register, pack, unpack_challenge, unpack_register
 from es.replication.messages import sorted_members as in_sync
-from es.replication.metadata_keys import CHALLENGE
-from es.replication.witness import (
+from es.replication.metadata_keys import CHALLENGE, PROPOSED, REGISTER
+from es.replication.rebuild import (
     KnownRegisters,
     members_to_consult,
     newest_known_register,

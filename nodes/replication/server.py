@@ -62,20 +62,21 @@ from nodes.replication.signed_checkpoints.issuer import CheckpointIssuer, rollba
 from nodes.replication.slow_commands import SlowCommandMonitor
 from nodes.replication.snapshots.manager import SnapshotManager
 from nodes.replication.startup_progress import ProgressLogger
-from nodes.transport import authorization, sockets
+from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.connection_limits import connection_limits
 from nodes.transport.curve import security_of
+from nodes.transport.listener_names import BATCHES, BEACONS, HEARTBEATS, REPAIR, REQUESTS
 from nodes.transport.reopen_on_key_change import reopen
 lazy from es.external_log.replica import ExternalLogReplica
 lazy from nodes.jetstream.replica_link import JetStreamLink
 
 DOORS: Final = (
-    authorization.REQUESTS,
-    authorization.HEARTBEATS,
-    authorization.BATCHES,
-    authorization.BEACONS,
-    authorization.REPAIR,
+    REQUESTS,
+    HEARTBEATS,
+    BATCHES,
+    BEACONS,
+    REPAIR,
 )
 
 PASSIVE_INTERVAL_MAX_US: Final = 400_000

@@ -36,6 +36,7 @@ from nodes.transport.authenticator import Authenticator
 from nodes.transport.connection_limits import connection_limits
 from nodes.transport.curve import security_of
 from nodes.transport.listener import PEER_FULL, PEER_GONE, Listener, PeerSession
+from nodes.transport.listener_names import WITNESS
 from nodes.transport.rejection_log import IDENTITY
 from nodes.transport.reopen_on_key_change import reopen
 
@@ -124,7 +125,7 @@ class WitnessProcess(Collector):
     def _open(self) -> None:
         router = sockets.bind_witness_router(self._context, self._config.witness.endpoint, self._authenticator.security)
         self._listener = Listener(
-            authorization.WITNESS,
+            WITNESS,
             router,
             self._authenticator,
             self._loop,
@@ -150,9 +151,7 @@ class WitnessProcess(Collector):
             if message is None:
                 self.core.ignored["malformed"] += 1
                 continue
-            if session.peer is not None and not authorization.may_send(
-                authorization.WITNESS, session.peer.principal, message
-            ):
+            if session.peer is not None and not authorization.may_send(WITNESS, session.peer.principal, message):
                 self._listener.refuse(session, IDENTITY, type(message).__name__)
                 continue
             for reply in self.checkpoints.on_message(route, message, now):
@@ -265,9 +264,7 @@ def run(config: ClusterConfig, *, advice: str = "") -> None:
     lock = DirectoryLock(config.witness.data)
     loop = Loop()
     context = sockets.context()
-    authenticator = Authenticator(
-        security, loop, context, authorization.NODES_ALONE, connection_limits(authorization.WITNESS)
-    )
+    authenticator = Authenticator(security, loop, context, authorization.NODES_ALONE, connection_limits(WITNESS))
     shell = WitnessProcess(config, loop, context, authenticator)
     host, port = http_address(config.witness.http)
     loop.stop_on_signals()  # before the HTTP port opens, because a supervisor may send a signal from then on

@@ -2,17 +2,24 @@
 
 from typing import Any, Final
 
+from es.name_validation import TEXT_CHARS_MAX
 from nodes.rooms.principals import EVERY_PROGRAM, KINDS, REQUESTER, Principal, principal
-from nodes.rooms.wire.messages import PositionRequest
+from nodes.rooms.wire.messages import (
+    CorrectRequest,
+    DirectoryRequest,
+    PlacementsRequest,
+    PositionRequest,
+    ReleaseRequest,
+    ServerRequest,
+)
 from nodes.rooms.wire.request_types import REQUEST_TYPES
-from nodes.rooms.wire.schema import CorrectRequest, DirectoryRequest, PlacementsRequest, ReleaseRequest, ServerRequest
-from nodes.transport.authorization import HEARTBEATS, NOTHING, REQUESTS, RolePermissions
+from nodes.transport.authorization import NOTHING, REQUESTS, RolePermissions
+from nodes.transport.listener_names import HEARTBEATS
 from projections.rooms.commands import Answer, Reserve
 from projections.rooms.directory.events import ImportAnswersSaved, ImportStarted
 from projections.rooms.directory.format_levels import SETTINGS_LEVEL
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.attribution import COMMAND, Attribution
-from projections.rooms.domain.limits import TEXT_CHARS_MAX
 from projections.rooms.events import OPERATOR_ACTOR, is_operator
 
 PROGRAMS: Final = "programs"

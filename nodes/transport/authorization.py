@@ -35,12 +35,8 @@ from es.replication.messages import (
     sender_of,
 )
 from nodes.keys.principals import NODES, Kinds, Principal
-from nodes.transport.listener_names import BATCHES as BATCHES
-from nodes.transport.listener_names import BEACONS as BEACONS
-from nodes.transport.listener_names import HEARTBEATS as HEARTBEATS
-from nodes.transport.listener_names import REPAIR as REPAIR
-from nodes.transport.listener_names import REQUESTS as REQUESTS
-from nodes.transport.listener_names import WITNESS as WITNESS
+from nodes.transport.listener_names import BATCHES, BEACONS, HEARTBEATS, REPAIR, WITNESS
+from nodes.transport.listener_names import REQUESTS as REQUESTS  # applications import it with `RolePermissions`
 
 Verbs: TypeAlias = tuple[type, ...]
 Table: TypeAlias = Mapping[str, Mapping[str, Verbs]]

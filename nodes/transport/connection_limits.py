@@ -15,7 +15,7 @@ from typing import Final, NamedTuple
 from es.errors import EsError
 from es.file_descriptors import RESERVED, reserve_descriptors
 from nodes.process.logs import logger
-from nodes.transport import authorization
+from nodes.transport.listener_names import BATCHES, BEACONS, HEARTBEATS, REPAIR, WITNESS
 from nodes.transport.sockets import HANDSHAKE_IVL_MS
 
 SILENT: Final = ""
@@ -38,11 +38,11 @@ _FOR_NODES: Final = ConnectionLimits(64, 128)
 """Listeners between nodes need few connections, because a cluster has at most MEMBERS_MAX servers."""
 
 _DEFAULT_LIMITS: Final[Mapping[str, ConnectionLimits]] = {
-    authorization.HEARTBEATS: _FOR_SUBSCRIBERS,
-    authorization.BATCHES: _FOR_NODES,
-    authorization.BEACONS: _FOR_NODES,
-    authorization.REPAIR: _FOR_NODES,
-    authorization.WITNESS: _FOR_NODES,
+    HEARTBEATS: _FOR_SUBSCRIBERS,
+    BATCHES: _FOR_NODES,
+    BEACONS: _FOR_NODES,
+    REPAIR: _FOR_NODES,
+    WITNESS: _FOR_NODES,
 }
 """Default limits by listener name (nodes.transport.authorization). All other listeners serve clients."""
 

@@ -13,8 +13,8 @@ import zmq
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.allow_list import AllowList
 from nodes.keys.allow_list_watcher import AllowListWatcher
+from nodes.keys.key_file import KeysError
 from nodes.keys.principals import Principal
-from nodes.keys.public_keys import KeysError
 from nodes.keys.secret_keys import load_secret, secret_file_version
 from nodes.process.logs import logger
 from nodes.transport.listener_names import zap_domain_of

@@ -8,13 +8,13 @@ from typing import Final, NamedTuple
 import zmq
 
 from es.replication.clock_reading import ClockReading
-from nodes.process.loop import DRAIN_MESSAGES_MAX, PollRegistry
+from nodes.process.loop import DRAIN_MESSAGES_MAX, PollRegistry, Socket
 from nodes.transport.authenticator import AuthenticatedPeer, Authenticator
 from nodes.transport.connection_limits import ConnectionLimiter
 from nodes.transport.encoding import SMALL_BYTES, Payload
 from nodes.transport.listener_monitor import ListenerMonitor
 from nodes.transport.rejection_log import IDENTITY, OVERRUN, REVOKED
-from nodes.transport.sockets import MESSAGE_BYTES_MAX, Context, Socket, send_parts
+from nodes.transport.sockets import MESSAGE_BYTES_MAX, Context, send_parts
 
 SESSIONS_MAX: Final = 10_000
 """Maximum number of sessions cached by routing id. An evicted session is recreated by its next message."""

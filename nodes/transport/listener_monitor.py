@@ -9,10 +9,10 @@ import zmq
 from zmq.backend import zmq_poll
 
 from es.replication.clock_reading import ClockReading
-from nodes.process.loop import drain, read_clock
+from nodes.process.loop import Socket, drain, read_clock
 from nodes.transport import rejection_log, tcp_inspection
 from nodes.transport.connection_limits import ConnectionLimiter, ExcessConnection
-from nodes.transport.sockets import HANDSHAKE_IVL_MS, Context, Socket, decode_monitor_event, monitor
+from nodes.transport.sockets import HANDSHAKE_IVL_MS, Context, decode_monitor_event, monitor
 
 
 class _AcceptedConnection(NamedTuple):

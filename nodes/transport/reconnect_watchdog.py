@@ -13,17 +13,9 @@ import zmq
 
 from es.replication.clock_reading import ClockReading
 from nodes.process.logs import logger
-from nodes.process.loop import PollRegistry, drain
+from nodes.process.loop import PollRegistry, Socket, drain
 from nodes.transport.exit_detector import REFUSED_WITHIN_US, ExitDetector
-from nodes.transport.sockets import (
-    CALL_EVENTS,
-    Context,
-    Socket,
-    decode_monitor_event,
-    follow_host_name,
-    monitor,
-    reconnect,
-)
+from nodes.transport.sockets import CALL_EVENTS, Context, decode_monitor_event, follow_host_name, monitor, reconnect
 
 RECONNECT_AFTER_US: Final = 250_000
 """How long to wait for libzmq to reconnect by itself."""

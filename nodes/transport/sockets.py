@@ -29,7 +29,7 @@ from nodes.keys.principals import WITNESS, Principal
 from nodes.process import own_address
 from nodes.process.errors import BindFailed
 from nodes.process.host_names import FIRST_LOOKUP_S, resolve_endpoint
-from nodes.process.loop import Socket as Socket
+from nodes.process.loop import Socket
 from nodes.transport import listener_names
 
 MESSAGES_MAX: Final = 10_000

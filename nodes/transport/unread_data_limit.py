@@ -22,8 +22,9 @@ from typing import Final, NamedTuple, Protocol
 import zmq
 
 from es.file_descriptors import call_with_spare_descriptors
+from nodes.process.loop import Socket
 from nodes.transport import tcp_inspection
-from nodes.transport.sockets import Socket, bound_endpoint
+from nodes.transport.sockets import bound_endpoint
 
 CHECK_S: Final = 1.0
 GROWTH_CHECK_S: Final = 0.25

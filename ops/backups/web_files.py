@@ -24,7 +24,7 @@ from nodes.keys.key_management import revoke_keys
 from ops.backups.people import later_changes_of_people, withdraw_requests_of_removed
 from ops.cluster.grants.files import GrantFiles
 from ops.cluster.grants.log import GrantLog, grant_from_log
-from ops.cluster.grants.model import FEED, LINK, TOKEN, AccessGrant
+from ops.cluster.grants.model import AccessGrant
 from ops.cluster.grants.store import GrantStore
 from ops.config.time_zone import initial_zone
 from ops.errors import INTEGRITY, OperationError
@@ -33,7 +33,7 @@ from ops.log.copying import append_committed_batches
 from ops.log.reader import committed_batches, open_log_readonly
 from ops.log.subprocess_reader import call_in_child_process
 from projections.rooms.directory.events import DirectoryChange, GrantsRevoked, KeyRevoked
-from projections.rooms.directory.grants import REVOKED_AT_ONCE_MAX, grant_id_of
+from projections.rooms.directory.grants import FEED, LINK, REVOKED_AT_ONCE_MAX, TOKEN, grant_id_of
 from projections.rooms.directory.people import Person
 from projections.rooms.directory.state import Directory
 from projections.rooms.event_encoding import event_of

@@ -10,8 +10,8 @@ from typing import Any, Final
 
 from nodes.chat.principals import LOCK
 from nodes.config.cluster import ClusterConfig
+from nodes.replication.status_client import fetch_status
 from ops.cluster.launcher import RunningCluster, process_cli_arguments
-from ops.cluster.status_polling import fetch_status
 
 LOOK_S: Final = 0.5
 STARTED_WITHIN_S: Final = 10.0

@@ -19,14 +19,13 @@ from nodes.process.memory_file import memory_file
 from nodes.process.preloading import import_and_freeze
 from nodes.replication import witness_state_file
 from nodes.replication.datadir import register_path
-from nodes.rooms.clients.interrupts import ignore_interrupts as ignore_interrupts
-from nodes.rooms.clients.interrupts import interrupt_on_signals as interrupt_on_signals
+from nodes.replication.status_client import fetch_status
+from nodes.rooms.clients.interrupts import ignore_interrupts
 from nodes.rooms.permissions import PROGRAMS
 from nodes.transport.connection_limits import LEAST_PART, OWN_DESCRIPTORS, default_limits
 from ops.cluster.status_polling import (
     describe_pid_mismatches,
     fetch_cluster_status,
-    fetch_status,
     process_label,
     urls_by_process_name,
     why_cluster_not_ready,

@@ -12,7 +12,7 @@ lazy from concurrent.futures import ThreadPoolExecutor
 
 from nodes.config.cluster import ClusterConfig, ServiceConfig, http_address
 from nodes.process.host_names import is_lookup_pending
-from nodes.replication.status_client import fetch_status as fetch_status
+from nodes.replication.status_client import fetch_status
 
 ASKING_AT_ONCE = 16
 LOOKUP_TURN_S = 0.02

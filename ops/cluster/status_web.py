@@ -7,7 +7,7 @@ from typing import Final
 
 from nodes.config.cluster import ClusterConfig
 from nodes.config.web_interfaces import WebInterfaceConfig, spans_machines, web_interfaces
-from ops.cluster import status_polling
+from nodes.replication.status_client import fetch_status
 from ops.cluster.status_polling import ASKING_AT_ONCE, Plain, describe_process
 
 WEB_STARTING: Final = "the web interface is starting"
@@ -47,14 +47,14 @@ def _fetch_interface_status(
 ) -> Plain:
     is_local = config.server(interface.name).data.exists()
     is_expected = interface.is_required or (was_started and is_local)
-    answer = status_polling.fetch_status(interface.http)
+    answer = fetch_status(interface.http)
     foreign = None
     if answer is not None and (answer.get("kind"), answer.get("cluster_id")) != ("web", config.cluster_id):
         foreign = describe_process(answer)
         answer = None
     elif answer is None and is_local and not interface.is_required:
         # An interface of an earlier release answers only on the port of its pages.
-        answer = status_polling.fetch_status(interface.url)
+        answer = fetch_status(interface.url)
         if answer is not None and answer.get("kind") != "web":
             answer = None
     return {

@@ -13,15 +13,16 @@ import click
 from es.limits import MEMBERS_MAX
 from nodes.config.cluster import BOTH, CHAT, PATTERNS, PROFILES, ROOMS, SECURITY, SERVERS_MIN, ClusterConfig
 from nodes.config.file import unused_profile_warning
-from nodes.keys.public_keys import KeysError
+from nodes.keys.key_file import KeysError
 from nodes.process.parent_death import die_with_parent
 from nodes.process.service import is_journal
+from nodes.replication.status_client import fetch_status
+from nodes.rooms.clients.interrupts import interrupt_on_signals
 from nodes.rooms.principals import OPERATOR
-from ops.cluster.launcher import READY_WITHIN_S, RunningCluster, interrupt_on_signals, running_cluster
+from ops.cluster.launcher import READY_WITHIN_S, RunningCluster, running_cluster
 from ops.cluster.listen_address import IpAddress, is_exposed
 from ops.cluster.sign_in_codes import sign_in_link_command
 from ops.cluster.status_polling import fetch_cluster_status as observe_cluster
-from ops.cluster.status_polling import fetch_status
 from ops.cluster.supervisor import READY_POLL_S
 from ops.commands.cluster.listen_option import listen_option
 from ops.commands.cluster.metrics import exposed_metrics_warning

@@ -15,11 +15,12 @@ from nodes.keys.key_management import create_missing_keys
 from nodes.keys.public_keys import allowed_directory, file_name
 from nodes.keys.secret_keys import load_secret
 from nodes.process.version import version
+from nodes.replication.status_client import fetch_status
 from nodes.rooms import principals
 from nodes.rooms.client.direct import DirectClient
 from nodes.rooms.key_provisioning import web_principals
 from nodes.rooms.principals import Principal
-from ops.cluster.status_polling import fetch_status, urls_by_process_name
+from ops.cluster.status_polling import urls_by_process_name
 from ops.commands.rooms.operator_requests import as_option
 from ops.commands.terminal.confirmation import ask_confirmation
 from ops.commands.terminal.options import cluster_options

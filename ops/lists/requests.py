@@ -31,13 +31,10 @@ from ops.lists.courses.sections import ImportedSection, SkippedRow
 from ops.lists.export_tables import is_export, without_dates_of_other_terms
 from ops.lists.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from ops.lists.files.tables import DecodedFile, Row, SourceRow, read_candidate_tables
-from ops.lists.list_options import ListOptions
-from ops.lists.list_options import TermDetails as TermDetails
+from ops.lists.list_options import ListOptions, TermDetails
 from ops.lists.refusals import describe_refusal, with_checked_sheet_advice
 from ops.lists.request_builder import RequestBuilder
-from ops.lists.request_import import CrossListing as CrossListing
-from ops.lists.request_import import RequestImport as RequestImport
-from ops.lists.request_import import with_first_preference, with_named_room
+from ops.lists.request_import import CrossListing, RequestImport, with_first_preference, with_named_room
 from ops.lists.request_rows import (
     CRN,
     CROSS_LISTING,
@@ -48,7 +45,6 @@ from ops.lists.request_rows import (
     ParsedRequestRow,
     RequestRowParser,
 )
-from ops.lists.request_rows import REQUEST_COLUMNS as REQUEST_COLUMNS
 from ops.lists.request_table import find_request_table
 from ops.lists.stored_names import with_stored_names
 from ops.lists.tables.columns import (
@@ -65,9 +61,7 @@ from ops.lists.times.schedule_columns import unused_times
 from ops.lists.times.week_numbering import TERM_WEEKS
 from projections.rooms.domain.requirements import section_name
 from projections.rooms.planning.changed_rows import listed_section_names
-from projections.rooms.planning.import_ids import TransactionIds as TransactionIds
 from projections.rooms.planning.import_options import RoomlessSection
-from projections.rooms.planning.imported_request import ImportedRequest as ImportedRequest
 
 _RELEVANT_WORDS: Final = SECTIONS.all_words | DESCRIPTIVE_WORDS
 

@@ -18,7 +18,8 @@ from ops.log.reader import (
 )
 from ops.log.saved_results import RECEIPT, LoggedOutcomes, SavedResults, find_receipts_beyond_log
 from projections.chat.checker import MembershipChecker
-from projections.rooms.audit.checker import ERASURE_HINT, Seen, audit_rooms
+from projections.rooms.audit.checker import ERASURE_HINT, audit_rooms
+from projections.rooms.audit.client_observations import Seen
 
 
 def find_rule_violations(

@@ -9,21 +9,11 @@ from typing import Any, Final, NamedTuple
 from es.codec import Batch
 from es.replication.log_invariants import BrokenRule
 from nodes.config.text_encoding import decode_lines, error_line_number
-from nodes.rooms.wire.schema import (
-    CER,
-    COUNTED,
-    HEC,
-    ID,
-    RES_WITH_ROOMS,
-    UNKNOWN,
-    Receipt,
-    Res,
-    TermChangeReply,
-    TermClosedReply,
-    decode_admin_answer,
-)
+from nodes.rooms.wire.field_types import ID
+from nodes.rooms.wire.messages import UNKNOWN, Receipt, Res, TermChangeReply, TermClosedReply
+from nodes.rooms.wire.schema import CER, COUNTED, HEC, RES_WITH_ROOMS, decode_admin_answer
 from ops.errors import USAGE, OperationError
-from projections.rooms.audit.checker import (
+from projections.rooms.audit.client_observations import (
     EVENTS_OF_ENDINGS,
     ObservedAllocation,
     ObservedResult,

@@ -6,7 +6,8 @@ from dataclasses import replace
 
 from es.errors import LogError
 from nodes.config.cluster import ClusterConfig, LoggedSettings, ServerConfig
-from ops.cluster.status_polling import fetch_server_statuses, fetch_status
+from nodes.replication.status_client import fetch_status
+from ops.cluster.status_polling import fetch_server_statuses
 from ops.config.cluster_options import ClusterOptions
 from ops.config.time_zone import set_logged_zone
 from ops.errors import OperationError

@@ -3,26 +3,25 @@
 from uuid import uuid4
 
 from nodes.config.cluster import ClusterConfig
+from nodes.rooms.client.call import ServerAnswer
 from nodes.rooms.client.routing import build_reserve
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.auth_monitor import NOT_REACHED
-from nodes.rooms.clients.operator_client import (
-    RegistrarRequest,
-    ServerAnswer,
-    correction_request,
-)
+from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.principals import Principal
-from nodes.rooms.wire.messages import FAILED, DirectoryRequest
-from nodes.rooms.wire.older_releases import ignored_fields
-from nodes.rooms.wire.schema import (
+from nodes.rooms.wire.messages import (
+    FAILED,
     NOT_ACTIVE,
     UNKNOWN,
+    DirectoryRequest,
     ProgramRequest,
     RegistrarAnswer,
+    RegistrarRequest,
     ReleaseRequest,
     Res,
     TermRequest,
 )
+from nodes.rooms.wire.older_releases import ignored_fields
 from ops.errors import REFUSED, UNREACHABLE, ErrorKind, OperationError, PrimaryUnreachable
 from projections.rooms.commands import ACCEPTED, UNAVAILABLE, CorrectPlacements, Release, Reserve
 from projections.rooms.directory.events import DirectoryChange

@@ -11,6 +11,7 @@ from ops.text.meeting_times import hours_in_words, join_with_and, time_range_in_
 from ops.text.translations import Translations
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import (
+    ALL_WEEKS,
     DAYS,
     SLOT_MINUTES,
     SLOTS_A_DAY,
@@ -24,7 +25,7 @@ from projections.rooms.domain.meeting_times import (
     weeks_in,
     without_weeks,
 )
-from projections.rooms.domain.periods import ALL_WEEKS, WHOLE_DAYS, Period, Times
+from projections.rooms.domain.periods import WHOLE_DAYS, Period, Times
 from projections.rooms.domain.requested_dates import spans_overlapping
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar, times_within_term
 

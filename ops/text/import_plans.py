@@ -10,8 +10,8 @@ from projections.rooms.commands import ACCEPTED
 from projections.rooms.domain.meeting_times import weeks_in
 from projections.rooms.domain.requirements import ANY, Requirements, display_name
 from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.planning.preview import ListPreview, PreviewRow
-from projections.rooms.planning.solver.planner import Cause, Plan, Unassigned
+from projections.rooms.planning.preview_results import ListPreview, PreviewRow
+from projections.rooms.planning.solver.plan_types import Cause, Plan, Unassigned
 
 _MISSING_MIN: Final = 10
 """With fewer missing sections, the preview shows at a glance what a list lacks."""

@@ -3,8 +3,8 @@
 from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
 
-from nodes.rooms.wire.schema import Res
-from ops.lists.requests import CrossListing
+from nodes.rooms.wire.messages import Res
+from ops.lists.request_import import CrossListing
 from ops.text.dates import meeting_in_words, requested_times_in_words
 from ops.text.effects import altered_past_in_words, meeting_changes_in_words, move_in_words
 from ops.text.import_plans import section_name

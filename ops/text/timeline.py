@@ -12,7 +12,8 @@ from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
 from projections.rooms.domain.moment import Moment
 from projections.rooms.history.booking import DISMISSED, Booking, BookingStep
-from projections.rooms.history.store import CONFIRMED, RequestHistory
+from projections.rooms.history.columns import CONFIRMED
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.effects import net_effect
 from projections.rooms.queries.request_schedules import schedule_of_booking
 from projections.rooms.queries.visibility import UNRESTRICTED, Reader

@@ -20,7 +20,7 @@ from nodes.process.errors import BindFailed
 from nodes.process.exporter import HttpExporter, build_registry
 from nodes.process.jobs import JobStatus
 from nodes.process.loop import read_clock
-from nodes.rooms.wire.schema import STATUSES
+from nodes.rooms.wire.messages import STATUSES
 from nodes.transport.curve import CurveSecurity
 from ops.cluster.status_web import WEB_STARTING
 from ops.web.authentication.oidc.sessions import OidcSessions

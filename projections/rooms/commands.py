@@ -15,7 +15,6 @@ from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import Hours, Span, Weeks
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import ANY, Assignments, DatedSpan, NamedTexts, Requirements
-from projections.rooms.domain.requirements import NO_SUCH_ROOM as NO_SUCH_ROOM
 from projections.rooms.domain.taken_dates import Substitute
 from projections.rooms.domain.tuple_compatibility import added_fields
 

@@ -37,6 +37,7 @@ from projections.rooms.decisions.attributed_commands import decide_attributed
 from projections.rooms.decisions.callers import identify_caller
 from projections.rooms.decisions.directory_changes import decide_directory_change
 from projections.rooms.decisions.reserve import DecisionSettings
+from projections.rooms.decisions.results import expiry_event
 from projections.rooms.decisions.rule_enforcement import decide_under_rules, find_term_with_rules
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import TimeZoneChosen
@@ -47,7 +48,7 @@ from projections.rooms.domain.moment import Moment, date_of, log_time_in, zone_n
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.term_rules import OPERATOR_ROLE, REQUESTER_ROLE
 from projections.rooms.event_encoding import with_moment
-from projections.rooms.events import NAME as NAME
+from projections.rooms.events import NAME
 from projections.rooms.policies.base import POLICIES, WHOLE_THEN_MOBILE
 from projections.rooms.state import snapshot
 from projections.rooms.state.write_model import WriteModel
@@ -200,7 +201,7 @@ class RoomsMachine:
 
     def due(self, now_us: int, events_max: int) -> Sequence[Event]:
         """Return up to `events_max` Expired events for overdue proposals, earliest deadline first (requirement A9)."""
-        return [reserve.expiry_event(hold) for hold in self.inventory.holds.overdue_holds(now_us, events_max)]
+        return [expiry_event(hold) for hold in self.inventory.holds.overdue_holds(now_us, events_max)]
 
     def extend(self, by_us: int) -> None:
         """Postpone the deadlines of all pending proposals by `by_us` after a server outage (replication rule R13)."""

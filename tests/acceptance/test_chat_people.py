@@ -19,7 +19,7 @@ from nodes.chat.principals import MANAGER
 from nodes.chat.quorum_client import STORES, QuorumClient
 from nodes.chat.rpc_client import RequestFailed
 from nodes.config.cluster import BASE_PORTS
-from ops.cluster.status_polling import fetch_status
+from nodes.replication.status_client import fetch_status
 from ops.config.directory import prepare_cluster
 from ops.lab.scratch_directory import find_free_base_port
 from projections.chat.group_membership import CreateGroup, Join, Leave

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from nodes.rooms.clients.operator_client import ask_servers
 from nodes.rooms.principals import Principal
-from nodes.rooms.wire.schema import DatesRequest, PlacementsRequest
+from nodes.rooms.wire.messages import DatesRequest, PlacementsRequest
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context
 from projections.rooms.commands import Amendment, Change, PlacementChange

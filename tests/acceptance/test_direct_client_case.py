@@ -12,7 +12,7 @@ from nodes.rooms.client.request_lists import send_in_order
 from nodes.rooms.client.routing import SenderIdentity, build_reserve
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.principals import OPERATOR
-from nodes.rooms.wire.schema import ProgramRequest
+from nodes.rooms.wire.messages import ProgramRequest
 from projections.rooms.commands import Proposal
 from tests.process.running_cluster import WITHIN_S, wait_for
 

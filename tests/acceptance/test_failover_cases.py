@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from aulario import connect
-from ops.cluster.status_polling import fetch_status
+from nodes.replication.status_client import fetch_status
 from tests.process.running_cluster import WITHIN_S, RunningCluster, aulario, metrics, spawn, wait_for
 from tests.process.verdict import Journal, events_of
 from tests.process.wire_client import ENCODINGS, LATER, Clients, ack, new_id, sol

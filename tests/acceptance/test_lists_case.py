@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from ops.cluster.status_polling import fetch_status
+from nodes.replication.status_client import fetch_status
 from tests.process.running_cluster import WITHIN_S, RunningCluster, aulario, spawn, wait_for
 
 

@@ -10,8 +10,8 @@ from typing import Any, NamedTuple
 from urllib.parse import urlencode
 from uuid import uuid4
 
+from nodes.replication.status_client import fetch_status
 from nodes.rooms.principals import principal
-from ops.cluster.status_polling import fetch_status
 from ops.config.web_address import web_base_url, web_port
 from tests.api.tokens import Tokens
 from tests.process.running_cluster import WITHIN_S, RunningCluster, aulario, cluster, wait_for

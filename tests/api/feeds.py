@@ -1,8 +1,9 @@
 """The calendar feeds of a cluster, whether it is running or not."""
 
-from ops.cluster.grants.model import FEED, hash_secret
+from ops.cluster.grants.model import hash_secret
 from ops.commands.cluster.grants import open_grant_store
 from ops.config.directory import config_in_force
+from projections.rooms.directory.grants import FEED
 
 
 def grants_of(directory):

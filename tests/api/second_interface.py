@@ -7,7 +7,7 @@ from copy import copy
 import pytest
 
 from nodes.config.web_interfaces import WebInterfaceConfig
-from ops.cluster.status_polling import fetch_status
+from nodes.replication.status_client import fetch_status
 from ops.config.web_address import local_web_interface
 from ops.lab.scratch_directory import find_free_base_port
 from ops.web.live.log_follower import LogFollower

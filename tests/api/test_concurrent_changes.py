@@ -10,7 +10,7 @@ import pytest
 from nodes.rooms.client.connection import PrimaryConnection
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.principals import OPERATOR
-from nodes.rooms.wire.schema import PlacementsRequest
+from nodes.rooms.wire.messages import PlacementsRequest
 from projections.rooms.commands import Amendment
 from tests.api.writing import writer as writer
 from tests.fork_server import command_prefix

@@ -13,7 +13,7 @@ import pytest
 
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.principals import OPERATOR
-from nodes.rooms.wire.schema import CloseRequest
+from nodes.rooms.wire.messages import CloseRequest
 from tests.api.front_ends import ADMIN, FRONT_ENDS, Commands, HttpApi, Pages, Python, RemotePython
 from tests.api.writing import Writer, open_term
 

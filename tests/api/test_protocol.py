@@ -12,7 +12,7 @@ from ops.web.api.problems import ApiError
 from ops.web.api.reading import requests, rooms
 from ops.web.security_middleware import BODY_BYTES_MAX
 from projections.rooms.domain.catalog import KINDS
-from projections.rooms.history.store import RESULTS
+from projections.rooms.history.columns import RESULTS
 from projections.rooms.queries.room_status import STATES
 from tests.process.running_cluster import WITHIN_S
 

@@ -7,8 +7,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from ops.lists.list_options import ListOptions
-from ops.lists.requests import TermDetails, read_list
+from ops.lists.list_options import ListOptions, TermDetails
+from ops.lists.requests import read_list
 from ops.services.imports.list_import import ListImport
 from ops.services.imports.section_import import SectionsToImport
 from ops.services.imports.section_list_parser import Section, parse_section_list

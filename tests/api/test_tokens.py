@@ -5,8 +5,8 @@ import re
 import stat
 from hashlib import sha256
 
+from nodes.replication.status_client import fetch_status
 from nodes.rooms.client.account import invoking_user_name
-from ops.cluster.status_polling import fetch_status
 from ops.errors import USAGE
 from tests.api.browser import Browser
 from tests.process.running_cluster import aulario, wait_for

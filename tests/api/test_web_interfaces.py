@@ -11,7 +11,7 @@ from jinja2 import Environment
 
 from es.log.lmdb_log import DATA_FILE
 from nodes.config.web_interfaces import WebInterfaceConfig
-from ops.cluster.status_polling import fetch_status
+from nodes.replication.status_client import fetch_status
 from ops.config.directory import load_next_start_config
 from ops.config.web_address import local_web_interface
 from ops.lab.scratch_directory import find_free_base_port

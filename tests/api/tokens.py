@@ -1,9 +1,10 @@
 """Manage a cluster's tokens as `aulario web token` does, but in the test process."""
 
-from ops.cluster.grants.model import TOKEN, hash_secret
+from ops.cluster.grants.model import hash_secret
 from ops.commands.cluster.grants import open_grant_log
 from ops.web.api.tokens import create_token
 from ops.web.authentication import UserSessions
+from projections.rooms.directory.grants import TOKEN
 
 
 class Tokens:

@@ -6,7 +6,7 @@ import pytest
 
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.principals import OPERATOR
-from nodes.rooms.wire.schema import CloseRequest, DatesRequest, OpenRequest
+from nodes.rooms.wire.messages import CloseRequest, DatesRequest, OpenRequest
 from projections.rooms.domain.catalog import CLASSROOM, Room
 
 ROOMS = (Room("A-1", CLASSROOM, "A", 30), Room("A-2", CLASSROOM, "A", 40), Room("A-3", CLASSROOM, "A", 60, ("pc",)))

@@ -32,7 +32,7 @@ from urllib.parse import urlsplit
 import click
 
 from nodes.config.cluster import ClusterConfig
-from ops.cluster.status_polling import fetch_status
+from nodes.replication.status_client import fetch_status
 from ops.commands.web.command import create_sign_in_link
 from ops.config.directory import config_path, load_next_start_config
 from ops.config.web_address import web_base_url

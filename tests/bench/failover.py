@@ -26,11 +26,11 @@ import click
 
 from es.replication.timing import IDLE_AFTER_US
 from nodes.rooms import principals
+from nodes.rooms.clients.interrupts import interrupt_on_signals
 from nodes.rooms.clients.program_client import AdaptiveTimeout, ProgramReply, ask
-from nodes.rooms.wire.schema import ProgramRequest
+from nodes.rooms.wire.messages import ProgramRequest
 from nodes.transport import sockets
 from nodes.transport.curve import security_of
-from ops.cluster.launcher import interrupt_on_signals
 from ops.cluster.status_polling import fetch_cluster_status, why_cluster_not_ready
 from ops.commands.cluster.prometheus import is_ready, prometheus_url
 from ops.config.directory import config_in_force

@@ -26,9 +26,9 @@ import click
 import msgpack
 import zmq
 
+from nodes.process.loop import Socket
 from nodes.rooms.wire import PROGRAM_ARRAY_MESSAGES_MAX
 from nodes.transport.encoding import ARRAY_MESSAGES_MAX, Encoding, pack_single_payload
-from nodes.transport.sockets import Socket
 from tests.bench.target import Caller, Target
 
 REQUESTS, GARBAGE, BURN = "requests", "garbage", "burn"

@@ -16,7 +16,8 @@ from typing import Any, Final
 import click
 
 from es.replication.timing import IDLE_AFTER_US
-from ops.cluster.status_polling import fetch_cluster_status, fetch_status, why_cluster_not_ready
+from nodes.replication.status_client import fetch_status
+from ops.cluster.status_polling import fetch_cluster_status, why_cluster_not_ready
 from ops.config.directory import config_in_force
 from ops.config.web_address import local_web_interface
 from ops.lab.consistency_check import poll_until

@@ -15,7 +15,7 @@ from typing import Final
 
 import click
 
-from ops.cluster.status_polling import fetch_status
+from nodes.replication.status_client import fetch_status
 from ops.config.directory import config_path, load_next_start_config
 from ops.lab.consistency_check import poll_until
 from tests.bench.busy_pages import WITHIN_S, events_read

@@ -18,7 +18,7 @@ from typing import Any, Final
 import click
 
 from es.codec import Batch
-from nodes.rooms.wire.schema import ProgramRequest
+from nodes.rooms.wire.messages import ProgramRequest
 from projections.rooms.commands import Amendment, Release
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import FormatLevelRaised

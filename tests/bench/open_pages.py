@@ -18,9 +18,9 @@ from typing import Any, Final
 import click
 
 from nodes.config.cluster import DEFAULT_SECURITY
+from nodes.replication.status_client import fetch_status
 from nodes.rooms import principals
 from nodes.transport.authorization import REQUESTS
-from ops.cluster.status_polling import fetch_status
 from ops.commands.terminal.output import output_option, print_rows
 from ops.commands.web.command import create_sign_in_link
 from ops.config.web_address import web_base_url

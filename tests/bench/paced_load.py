@@ -15,7 +15,7 @@ from typing import Any, Final
 import msgpack
 import zmq
 
-from nodes.transport.sockets import Socket
+from nodes.process.loop import Socket
 from tests.bench.target import Caller, Target
 
 ANSWER_LIMIT_S: Final = 20.0

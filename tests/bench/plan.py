@@ -53,7 +53,8 @@ from ops.lists.requests import read_list
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.limits import BUILDINGS_MAX
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, slots
-from projections.rooms.planning.solver.planner import Plan, Section, plan_rooms
+from projections.rooms.planning.solver.plan_types import Plan, Section
+from projections.rooms.planning.solver.planner import plan_rooms
 from projections.rooms.planning.solver.term_rooms import TermRooms
 from projections.rooms.state.term import Term
 from projections.rooms.state.write_model import WriteModel

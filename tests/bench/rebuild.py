@@ -28,7 +28,8 @@ from es.replication.fold import Fold
 from es.replication.timing import Timing
 from projections.rooms.commands import Answer, Reserve
 from projections.rooms.domain.catalog import default_catalog
-from projections.rooms.machine import NAME, RoomsMachine
+from projections.rooms.events import NAME
+from projections.rooms.machine import RoomsMachine
 
 PER_TERM: Final = 300
 PER_BATCH: Final = 20

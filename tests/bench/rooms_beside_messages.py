@@ -22,9 +22,9 @@ from nodes.chat.rpc_client import RequestFailed, open_rpc_client, open_sockets
 from nodes.config.cluster import BASE_PORTS, CHAT, ClusterConfig
 from nodes.keys.principals import Principal
 from nodes.rooms import principals
+from nodes.rooms.clients.interrupts import interrupt_on_signals
 from nodes.transport.authorization import REQUESTS
 from ops.chat.bootstrap import OPERATOR, add_person
-from ops.cluster.launcher import interrupt_on_signals
 from ops.cluster.status_polling import fetch_cluster_status, process_entries, why_cluster_not_ready
 from ops.commands.terminal.output import output_option, print_rows
 from ops.config.directory import config_in_force, config_path

@@ -21,7 +21,7 @@ from nodes.config.cluster import ClusterConfig
 from nodes.keys.signing_keys import SigningKeys
 from nodes.replication.snapshots.files import SnapshotFiles
 from nodes.replication.snapshots.writer_process import SnapshotJob
-from ops.cluster.status_polling import fetch_status
+from nodes.replication.status_client import fetch_status
 from ops.config.application_lookup import create_empty_projections
 from ops.config.directory import config_path, load_next_start_config
 from ops.lab.consistency_check import poll_until

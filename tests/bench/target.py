@@ -7,11 +7,12 @@ from typing import Any
 from msgspec.msgpack import encode
 
 from nodes.config.file import load
+from nodes.process.loop import Socket
 from nodes.rooms import principals
 from nodes.rooms.permissions import PROGRAMS
 from nodes.transport import sockets
 from nodes.transport.curve import security_of
-from nodes.transport.sockets import Context, Socket, SocketSecurity
+from nodes.transport.sockets import Context, SocketSecurity
 
 
 @dataclass(slots=True)

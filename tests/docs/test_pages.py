@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from nodes.rooms.wire.schema import FORBIDDEN, NOT_ACTIVE, STATUSES
+from nodes.rooms.wire.messages import FORBIDDEN, NOT_ACTIVE, STATUSES
 from projections.rooms import commands
 
 ROOT = Path(__file__).parents[2]

@@ -13,7 +13,7 @@ import msgspec
 from nodes.rooms import principals
 from nodes.rooms.client.routing import SenderIdentity
 from nodes.rooms.client.sender import Sender
-from nodes.rooms.wire.schema import Res
+from nodes.rooms.wire.messages import Res
 from ops.config.cluster_options import ClusterOptions
 from ops.errors import OperationError
 from ops.log.local_log import LocalLog

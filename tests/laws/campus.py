@@ -24,7 +24,7 @@ from nodes.config.today import NOW_VARIABLE
 from nodes.rooms.clients.auth_monitor import NOT_REACHED
 from nodes.rooms.clients.interrupts import SIGNALS
 from nodes.rooms.clients.program_client import ProgramReply
-from nodes.rooms.wire.schema import Res
+from nodes.rooms.wire.messages import Res
 from ops.cli import cli
 from ops.commands.terminal.exit_codes import _run_for_exit_code
 from ops.config.catalog_file import create_configured_machine

@@ -17,7 +17,7 @@ from ops.web.mail.messages import draft_messages
 from ops.web.rooms.pages.bookings.request_page import booking_history_entries
 from ops.web.views.booking_advice import describe_room_problems, placement_context
 from projections.rooms.domain.meeting_times import hour_texts
-from projections.rooms.history.store import DENIED, RELEASED
+from projections.rooms.history.columns import DENIED, RELEASED
 from projections.rooms.queries.clashes import clashes_of_booking
 from projections.rooms.queries.request_schedules import schedule_of
 from projections.rooms.queries.visibility import UNRESTRICTED

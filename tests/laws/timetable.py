@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from projections.rooms.domain.instructors import instructors_of
 from projections.rooms.domain.periods import Times
-from projections.rooms.history.store import DENIED, HELD
+from projections.rooms.history.columns import DENIED, HELD
 from projections.rooms.queries.denial_trace import DenialTrace
 from tests.laws.campus import FIRST_DAY, SEATS, TERM
 

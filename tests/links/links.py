@@ -21,7 +21,7 @@ import click
 
 from nodes.config.cluster import PROFILES
 from nodes.process.parent_death import die_with_parent
-from ops.cluster.launcher import ignore_interrupts, interrupt_on_signals
+from nodes.rooms.clients.interrupts import ignore_interrupts, interrupt_on_signals
 from ops.commands.terminal.output import output_option, print_table
 from ops.errors import INTEGRITY, REFUSED
 from ops.lab.check_results import CheckFailure, print_check_outcome

@@ -20,7 +20,7 @@ from typing import NamedTuple
 from urllib.parse import urlencode
 
 from nodes.process.parent_death import die_with_parent
-from ops.cluster.status_polling import fetch_status
+from nodes.replication.status_client import fetch_status
 from tests.bench.checkouts import THIS, Checkout
 from tests.certificates import client_context, write_certificate
 from tests.links.machines import ADDRESSES, machines_in

@@ -13,7 +13,7 @@ from itertools import count
 
 import pytest
 
-from ops.cluster.status_polling import fetch_status
+from nodes.replication.status_client import fetch_status
 from tests.links import network
 from tests.links.machines import ADDRESSES, commands_in, machines_in
 from tests.process.running_cluster import REPOSITORY, wait_for

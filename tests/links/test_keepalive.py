@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from ops.cluster.status_polling import fetch_status
+from nodes.replication.status_client import fetch_status
 from tests.certificates import client_context
 from tests.links import network
 from tests.links.machines import ADDRESSES

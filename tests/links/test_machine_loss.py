@@ -6,7 +6,7 @@ import socket
 
 import pytest
 
-from ops.cluster.status_polling import fetch_status
+from nodes.replication.status_client import fetch_status
 from tests.links.campus import SERVERS, campus_in
 from tests.process.running_cluster import wait_for
 

@@ -6,7 +6,7 @@ from contextlib import contextmanager
 
 import pytest
 
-from ops.cluster.status_polling import fetch_status
+from nodes.replication.status_client import fetch_status
 from ops.config.web_address import local_web_interface
 from ops.web.live.primary_link import BEHIND
 from tests.links.machines import ADDRESSES, INSTALL, book, commands_in, machines_in

@@ -10,7 +10,7 @@ from contextlib import contextmanager
 import pytest
 import zmq
 
-from ops.cluster.status_polling import fetch_status
+from nodes.replication.status_client import fetch_status
 from tests.links.machines import commands_in, machines_in
 from tests.process.running_cluster import REPOSITORY, wait_for
 from tests.process.wire_client import JSON, LATER, Req, new_id

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from ops.cluster.status_polling import fetch_status
+from nodes.replication.status_client import fetch_status
 from tests.links.machines import machines_in
 from tests.links.stuck_primary import WITHOUT_WITNESS, install_three_servers, primary_blocked
 from tests.process.running_cluster import wait_for

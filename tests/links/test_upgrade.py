@@ -10,8 +10,8 @@ from threading import Event
 
 import pytest
 
+from nodes.replication.status_client import fetch_status
 from ops.cluster.launcher import process_cli_arguments
-from ops.cluster.status_polling import fetch_status
 from ops.cluster.supervisor import LaunchOptions, Supervisor
 from ops.lab.check_results import UnsupportedHost
 from tests.links.machines import ADDRESSES, machines_in, replacement_of

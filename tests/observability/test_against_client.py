@@ -17,12 +17,12 @@ from typing import NamedTuple
 
 import pytest
 
+from nodes.replication.status_client import fetch_status
 from nodes.rooms import principals
 from nodes.rooms.clients.program_client import AdaptiveTimeout, ask
-from nodes.rooms.wire.schema import ProgramRequest
+from nodes.rooms.wire.messages import ProgramRequest
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import context
-from ops.cluster.status_polling import fetch_status
 from tests.api.browser import Browser
 from tests.api.client import running_api
 from tests.observability.live_figures import TOLERANCE_S, failover_wait_s

@@ -21,13 +21,13 @@ import pytest
 
 from nodes.config.web_interfaces import web_interfaces
 from nodes.process.histogram import LEG_BOUNDS_US
+from nodes.replication.status_client import fetch_status
 from nodes.rooms import principals
 from nodes.rooms.clients.concurrent_requests import RequestToSend, run_concurrently
-from nodes.rooms.wire.schema import ProgramRequest
+from nodes.rooms.wire.messages import ProgramRequest
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import context
 from ops.cluster.prometheus.rules import RULE_FILES
-from ops.cluster.status_polling import fetch_status
 from ops.commands.cluster.prometheus import INTERVAL_S, is_ready
 from ops.config.directory import read_process_ids
 from ops.lab.scratch_directory import find_free_base_port

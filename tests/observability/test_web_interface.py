@@ -7,9 +7,9 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from nodes.config.web_interfaces import web_interfaces
+from nodes.replication.status_client import fetch_status
 from ops.cluster.diagnosis.observations import observe_locally
 from ops.cluster.diagnosis.verdict import diagnose
-from ops.cluster.status_polling import fetch_status
 from ops.cluster.status_web import fetch_web_statuses
 from tests.api.client import running_api
 from tests.observability.live_figures import TOLERANCE_S, failover_wait_s

@@ -10,7 +10,8 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from nodes.process.parent_death import die_with_parent
-from ops.cluster.status_polling import fetch_cluster_status, fetch_status, why_cluster_not_ready
+from nodes.replication.status_client import fetch_status
+from ops.cluster.status_polling import fetch_cluster_status, why_cluster_not_ready
 from ops.config.directory import config_in_force
 from ops.lab.scratch_directory import find_free_base_port
 from tests.fork_server import command_prefix

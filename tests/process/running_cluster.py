@@ -21,7 +21,8 @@ import pytest
 
 from nodes.config.cluster import BASE_PORTS, ClusterConfig
 from nodes.process.parent_death import die_with_parent
-from ops.cluster.status_polling import fetch_cluster_status, fetch_status, process_entries, why_cluster_not_ready
+from nodes.replication.status_client import fetch_status
+from ops.cluster.status_polling import fetch_cluster_status, process_entries, why_cluster_not_ready
 from ops.config.directory import config_in_force
 from ops.lab.drills.faults import is_process_alive
 from ops.lab.scratch_directory import find_free_base_port

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from ops.cluster.status_polling import fetch_status
+from nodes.replication.status_client import fetch_status
 from tests.process.running_cluster import RunningCluster, cluster, wait_for
 from tests.process.verdict import Journal, check, events_of, is_written
 from tests.process.wire_client import Clients, ack, new_id, sol

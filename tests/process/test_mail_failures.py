@@ -4,7 +4,7 @@ from collections import defaultdict
 
 import pytest
 
-from ops.cluster.status_polling import fetch_status
+from nodes.replication.status_client import fetch_status
 from ops.config.web_address import local_web_interface
 from tests.mail_campus import MAIL_SETTINGS, SCIENCE, MailCampus, write_configuration
 from tests.mail_server import mail_server

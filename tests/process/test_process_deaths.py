@@ -9,7 +9,8 @@ from typing import Any
 
 import pytest
 
-from ops.cluster.status_polling import fetch_status, why_cluster_not_ready
+from nodes.replication.status_client import fetch_status
+from ops.cluster.status_polling import why_cluster_not_ready
 from tests.process.running_cluster import RunningCluster, aulario, metrics, wait_for
 from tests.process.verdict import Journal, events_of
 from tests.process.wire_client import LATER, Clients, Dealer, ack, new_id, sol

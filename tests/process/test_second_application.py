@@ -22,10 +22,10 @@ from nodes.keys import principals
 from nodes.keys.key_management import LOCAL
 from nodes.keys.principals import Principal
 from nodes.process.parent_death import die_with_parent
+from nodes.replication.status_client import fetch_status
 from nodes.transport import sockets
 from nodes.transport.curve import security_of
 from nodes.transport.encoding import Encoding, encode_map, parse
-from ops.cluster.status_polling import fetch_status
 from ops.lab.scratch_directory import find_free_base_port
 from tests.process import ledger_server
 from tests.process.ledger_server import TELLER

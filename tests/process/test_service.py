@@ -8,7 +8,7 @@ import subprocess
 import sys
 from contextlib import contextmanager
 
-from ops.cluster.status_polling import fetch_status
+from nodes.replication.status_client import fetch_status
 from ops.config.directory import load_next_start_config
 from ops.lab.scratch_directory import find_free_base_port
 from tests.process.running_cluster import WITHIN_S, aulario, environ

@@ -19,7 +19,8 @@ from urllib.request import urlopen
 import pytest
 
 from nodes.config.cluster import BASE_PORTS
-from ops.cluster.status_polling import fetch_status, why_cluster_not_ready
+from nodes.replication.status_client import fetch_status
+from ops.cluster.status_polling import why_cluster_not_ready
 from ops.config.directory import prepare_cluster, read_process_ids
 from ops.lab.scratch_directory import find_free_base_port
 from tests.fork_server import command_prefix

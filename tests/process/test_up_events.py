@@ -14,7 +14,7 @@ import time
 import pytest
 
 from nodes.config.cluster import BASE_PORTS, PROFILES
-from ops.cluster.status_polling import fetch_status
+from nodes.replication.status_client import fetch_status
 from ops.config.directory import read_process_ids
 from ops.lab.scratch_directory import find_free_base_port
 from tests.fork_server import command_prefix

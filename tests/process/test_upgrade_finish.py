@@ -1,6 +1,6 @@
 """`aulario upgrade finish` on a new cluster. tests/links/test_upgrade.py runs it on a released one."""
 
-from ops.cluster.status_polling import fetch_status
+from nodes.replication.status_client import fetch_status
 from ops.config.directory import config_path
 from ops.lab.scratch_directory import find_free_base_port
 from projections.rooms.directory.format_levels import NEWEST_LEVEL

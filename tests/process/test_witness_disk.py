@@ -7,8 +7,8 @@ from contextlib import contextmanager
 
 import pytest
 
+from nodes.replication.status_client import fetch_status
 from nodes.replication.witness_state_file import SPARE_FILE
-from ops.cluster.status_polling import fetch_status
 from tests.process.running_cluster import aulario, cluster, wait_for
 
 

@@ -6,7 +6,7 @@ from typing import Any
 
 from ops.log.audit import find_rule_violations
 from ops.log.reader import committed_batches, open_log_readonly
-from projections.rooms.audit.checker import ObservedAllocation
+from projections.rooms.audit.client_observations import ObservedAllocation
 from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.history.export import EventExporter
 from tests.process.running_cluster import RunningCluster, aulario, wait_for

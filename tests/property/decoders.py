@@ -14,7 +14,7 @@ from es.replication.messages import Message, RebuildAnswer, Register, pack, unpa
 from nodes.replication import heartbeat_format as wire_beats
 from nodes.rooms import wire
 from nodes.rooms.server import worker_protocol as worker_jobs
-from nodes.rooms.wire.schema import (
+from nodes.rooms.wire.messages import (
     DroppedMessage,
     InvalidMessage,
     Malformed,

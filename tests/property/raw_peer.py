@@ -4,8 +4,7 @@ from collections.abc import Sequence
 
 import zmq
 
-from nodes.process.loop import DRAIN_MESSAGES_MAX
-from nodes.transport.sockets import Socket
+from nodes.process.loop import DRAIN_MESSAGES_MAX, Socket
 
 
 class RawPeer:

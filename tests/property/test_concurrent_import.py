@@ -9,11 +9,13 @@ import pytest
 
 from nodes.rooms.clients.concurrent_requests import RequestToSend
 from nodes.rooms.clients.send_queue import SendQueue
-from nodes.rooms.wire.schema import ProgramRequest
+from nodes.rooms.wire.messages import ProgramRequest
 from projections.rooms.commands import Proposal, SetTermDates
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.planning.preview import ImportedRequest, ImportOptions, ImportPreview
+from projections.rooms.planning.import_options import ImportOptions
+from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.preview import ImportPreview
 from tests.unit.rooms.dated_histories import HOURS, OPERATOR, TERM, WEEKS, DatedHistory
 
 FACULTIES = {1: "F", 2: "F", 3: "F", 4: "F"}

@@ -10,7 +10,7 @@ import pytest
 from hypothesis import Phase, find, given, settings
 from hypothesis.errors import NoSuchExample
 
-from nodes.rooms.wire.schema import DroppedMessage, InvalidMessage
+from nodes.rooms.wire.messages import DroppedMessage, InvalidMessage
 from nodes.transport.encoding import SINGLE_BYTES_MAX
 from tests.property.decoders import DECODERS, Decoder, check
 from tests.property.hostile_frames import check_cost, client_frames, crafted, frames, heartbeat_frames, node_frames

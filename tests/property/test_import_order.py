@@ -8,7 +8,9 @@ import pytest
 from projections.rooms.audit.checker import check_rooms
 from projections.rooms.commands import Correct, Proposal
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.planning.preview import ImportedRequest, ImportOptions, ImportPreview
+from projections.rooms.planning.import_options import ImportOptions
+from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.preview import ImportPreview
 from tests.unit.rooms.dated_histories import HOURS, OPERATOR, TERM, WEEKS, DatedHistory
 
 

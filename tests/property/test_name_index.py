@@ -12,7 +12,8 @@ from projections.rooms.directory.events import DirectoryActivated, FormatLevelRa
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.name_matching import search_key
 from projections.rooms.domain.requirements import EVENTS_PROGRAM, Requirements
-from projections.rooms.history.store import CONFIRMED, RequestHistory
+from projections.rooms.history.columns import CONFIRMED
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.timetable import program_names, section_names
 from tests.unit.rooms.spring_campus import OPERATOR, TERM, SpringCampus
 

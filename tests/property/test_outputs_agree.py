@@ -16,7 +16,7 @@ from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from es.machine import Accepted
 from nodes.rooms.principals import REQUESTER
-from ops.cluster.grants.model import FEED, AccessGrant, hash_secret, now_us
+from ops.cluster.grants.model import AccessGrant, hash_secret, now_us
 from ops.services.export_rows import COLUMNS
 from ops.web.api.handler_context import ApiContext
 from ops.web.authentication import UserSessions
@@ -25,6 +25,7 @@ from projections.rooms.commands import Amendment, CorrectPlacements, PlacementCh
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import FormatLevelRaised
 from projections.rooms.directory.format_levels import POSITIONS_LEVEL
+from projections.rooms.directory.grants import FEED
 from projections.rooms.domain.meeting_times import DAYS, parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.queries.undo import UndoRefused, inverse_of

@@ -8,7 +8,8 @@ from hypothesis import strategies as st
 
 from es.machine import ReadResult
 from projections.rooms import commands
-from projections.rooms.audit.checker import ObservedAllocation, check_rooms
+from projections.rooms.audit.checker import check_rooms
+from projections.rooms.audit.client_observations import ObservedAllocation
 from projections.rooms.commands import Answer, Proposal, RaiseAlert, Release, Reserve, Result
 from projections.rooms.domain.requirements import Requirements
 from tests.unit.rooms.driver import Driver

@@ -24,7 +24,8 @@ from projections.rooms.domain.periods import WHOLE_DAYS, Period
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.planning.solver.planner import Cause, Section, plan_rooms
+from projections.rooms.planning.solver.plan_types import Cause, Section
+from projections.rooms.planning.solver.planner import plan_rooms
 from projections.rooms.queries.placements import PlacementQuery
 from tests.unit.rooms.driver import Driver
 

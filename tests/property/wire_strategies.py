@@ -7,8 +7,7 @@ from typing import Any
 from hypothesis import strategies as st
 
 from es.name_validation import is_name, normalize_nfc
-from nodes.rooms.wire.messages import PositionRequest, RulesRequest
-from nodes.rooms.wire.schema import (
+from nodes.rooms.wire.messages import (
     STATUSES,
     CloseRequest,
     CorrectRequest,
@@ -16,11 +15,13 @@ from nodes.rooms.wire.schema import (
     DirectoryRequest,
     OpenRequest,
     PlacementsRequest,
+    PositionRequest,
     ProgramRequest,
     Receipt,
     ReinstateRequest,
     ReleaseRequest,
     Res,
+    RulesRequest,
 )
 from projections.rooms.commands import Amendment, Answer, Change, Days, PlacementChange, Proposal, Reserve, RoomPeriod
 from projections.rooms.directory.events import (
@@ -32,8 +33,8 @@ from projections.rooms.directory.events import (
 )
 from projections.rooms.domain import term_rules
 from projections.rooms.domain.attribution import Attribution
-from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
-from projections.rooms.domain.periods import ALL_WEEKS, Period
+from projections.rooms.domain.meeting_times import ALL_WEEKS, parse_meeting_times, parse_week_ranges
+from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.taken_dates import Substitute
 from tests.unit.rooms.directory.people import PEOPLE_CHANGES

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final
 
-from ops.cluster.status_polling import fetch_status
+from nodes.replication.status_client import fetch_status
 from ops.lab.check_results import CheckFailure, RunSeriesSummary
 from tests.process.running_cluster import aulario, wait_for
 from tests.prove.api_cluster import ApiCluster, api_cluster, find_tool

@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import NamedTuple
 
-from ops.cluster.status_polling import fetch_status
+from nodes.replication.status_client import fetch_status
 from ops.config.web_address import web_base_url
 from ops.lab.check_results import UnsupportedHost
 from ops.lab.scratch_directory import scratch_directory

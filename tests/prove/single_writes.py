@@ -7,7 +7,7 @@ from typing import Final
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.client.sender import Sender
-from nodes.rooms.wire.schema import ProgramRequest
+from nodes.rooms.wire.messages import ProgramRequest
 from ops.lab.check_results import CheckFailure, RunSeriesSummary
 from ops.lab.scratch_directory import scratch_directory
 from ops.log.update_stream import POLL_S

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 from click.testing import CliRunner
 
-from ops.cluster.status_polling import fetch_status
+from nodes.replication.status_client import fetch_status
 from tests.api.client import Api, event_stream, exported_events, running_api, streamed_events
 from tests.bench.fill import fill
 from tests.process.running_cluster import aulario, wait_for

@@ -16,8 +16,8 @@ from es.testing.fault_profile import FaultProfile
 from es.testing.faulty_cluster import FaultyCluster
 from nodes.replication.snapshots.files import SnapshotFiles
 from projections.rooms.commands import Reserve
+from projections.rooms.events import NAME
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.machine import NAME
 from tests.property.bookings.campus import Campus
 from tests.replay.copies import Copy
 

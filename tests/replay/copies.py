@@ -8,9 +8,9 @@ from projections.rooms.audit.term_filter import TERM_EVENT_PREFIX, outline_terms
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.transaction_ids import request_id_of
+from projections.rooms.events import NAME
 from projections.rooms.history.records import InternedValues, TermRoomHistory
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.machine import NAME
 from projections.rooms.queries.allocations import AllocationHistory
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.replay import PartialReplay

@@ -25,7 +25,7 @@ from projections.rooms.domain.term_calendar import requested_times
 from projections.rooms.domain.term_rules import DECLINED, OPERATORS, REQUESTS_PROGRAM, WITHDRAWN
 from projections.rooms.event_encoding import stamp_of
 from projections.rooms.events import is_operator
-from projections.rooms.history.store import RESULTS
+from projections.rooms.history.columns import RESULTS
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.availability import Availability
 from projections.rooms.queries.years import is_year

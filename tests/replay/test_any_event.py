@@ -17,8 +17,9 @@ from projections.rooms.commands import CloseTerm, CorrectPlacements, PlacementCh
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.transaction_ids import transaction_id_of
+from projections.rooms.events import NAME
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.machine import NAME, RoomsMachine
+from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.event_log import EventLogReader
 from tests.property.bookings.campus import CATALOG, OPERATOR
 from tests.replay.generated_history import GeneratedHistory

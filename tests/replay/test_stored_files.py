@@ -7,7 +7,7 @@ from nodes.replication import witness_state_file
 from nodes.replication.datadir import load_rebuild_challenge
 from nodes.rooms.principals import VISITOR
 from ops.cluster.grants.files import GrantFiles
-from ops.cluster.grants.model import TOKEN
+from projections.rooms.directory.grants import TOKEN
 
 BOOTSTRAP = (
     bytes.fromhex("6dc9ce6b90c643f23d47639f9f77dcdef08352cf1fe2f21a7e24054652ecc8b2")

@@ -8,7 +8,8 @@ from typing import Any
 
 from projections.rooms.commands import Answer, Proposal, Reserve, Result
 from projections.rooms.domain.catalog import CLASSROOM, LAB, Catalog, Room
-from projections.rooms.machine import NAME, RoomsMachine
+from projections.rooms.events import NAME
+from projections.rooms.machine import RoomsMachine
 
 CATALOG = Catalog.of(
     Room(f"{kind[0].upper()}{number}", kind, "B", 30)

@@ -9,7 +9,8 @@ from typing import Final
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
 from nodes.rooms.clients.program_client import AdaptiveTimeout, NoAnswer, ask
-from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res, fields_of
+from nodes.rooms.wire.messages import UNKNOWN, ProgramRequest, Res
+from nodes.rooms.wire.schema import fields_of
 from nodes.transport import sockets
 from nodes.transport.curve import security_of
 from projections.rooms.commands import UNAVAILABLE

@@ -27,7 +27,8 @@ from es.replication.messages import (
     Registered,
     RolledBack,
 )
-from nodes.rooms.wire.schema import DirectoryRequest, to_wire_map
+from nodes.rooms.wire.messages import DirectoryRequest
+from nodes.rooms.wire.schema import to_wire_map
 from projections.rooms.directory.events import GrantCreated
 from projections.rooms.directory.grants import TOKEN
 from tests.api.feeds import grants_of

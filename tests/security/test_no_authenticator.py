@@ -11,50 +11,51 @@ import zmq
 from es.replication.clock_reading import ClockReading
 from nodes.keys.public_keys import add_to_allow_list, new_keys
 from nodes.keys.secret_keys import save_secret
-from nodes.process.loop import Loop
+from nodes.process.loop import Loop, Socket
 from nodes.rooms.permissions import PROGRAMS, ROLES
 from nodes.rooms.principals import WITNESS, Principal, faculty, program, server
-from nodes.transport import authorization, sockets
+from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.curve import CurveSecurity
-from nodes.transport.sockets import Context, Socket
+from nodes.transport.listener_names import BATCHES, BEACONS, HEARTBEATS, REPAIR, REQUESTS, WITNESS
+from nodes.transport.sockets import Context
 
 A, B, F1, P1 = server("a"), server("b"), faculty(1), program(1)
 NAMES = (A.name, B.name)
 ANY_PORT = "tcp://127.0.0.1:*"
 LISTENERS: dict[str, tuple[Principal, Callable[[Context, str, CurveSecurity], Socket]]] = {
-    authorization.REQUESTS: (A, sockets.bind_request_router),
-    authorization.HEARTBEATS: (A, sockets.bind_heartbeat_publisher),
-    authorization.BATCHES: (A, sockets.bind_batch_publisher),
-    authorization.BEACONS: (A, sockets.bind_beacon_publisher),
-    authorization.REPAIR: (A, sockets.bind_repair_router),
-    authorization.WITNESS: (WITNESS, sockets.bind_witness_router),
+    REQUESTS: (A, sockets.bind_request_router),
+    HEARTBEATS: (A, sockets.bind_heartbeat_publisher),
+    BATCHES: (A, sockets.bind_batch_publisher),
+    BEACONS: (A, sockets.bind_beacon_publisher),
+    REPAIR: (A, sockets.bind_repair_router),
+    WITNESS: (WITNESS, sockets.bind_witness_router),
     PROGRAMS: (F1, partial(sockets.bind_request_router, door=PROGRAMS)),
 }
 """The owner and socket factory of each listener."""
 
 CLIENTS: dict[str, tuple[Principal, Callable[[Context, str, CurveSecurity], Socket]]] = {
-    authorization.REQUESTS: (
+    REQUESTS: (
         F1,
         lambda context, endpoint, security: sockets.connect_request_dealer(context, endpoint, A, security),
     ),
-    authorization.HEARTBEATS: (
+    HEARTBEATS: (
         F1,
         lambda context, endpoint, security: sockets.subscribe_to_heartbeats(context, endpoint, b"", A, security),
     ),
-    authorization.BATCHES: (
+    BATCHES: (
         B,
         lambda context, endpoint, security: sockets.subscribe_to_batches(context, endpoint, A, security),
     ),
-    authorization.BEACONS: (
+    BEACONS: (
         B,
         lambda context, endpoint, security: sockets.subscribe_to_beacons(context, endpoint, A, security),
     ),
-    authorization.REPAIR: (
+    REPAIR: (
         B,
         lambda context, endpoint, security: sockets.connect_repair_dealer(context, endpoint, A, security),
     ),
-    authorization.WITNESS: (A, sockets.connect_witness_dealer),
+    WITNESS: (A, sockets.connect_witness_dealer),
     PROGRAMS: (P1, lambda context, endpoint, security: sockets.request_req(context, endpoint, F1, security)),
 }
 """An authorized principal and its socket factory, for each listener."""

@@ -10,7 +10,7 @@ import pytest
 import zmq
 
 from nodes.keys import principals
-from nodes.rooms.wire.schema import ProgramRequest
+from nodes.rooms.wire.messages import ProgramRequest
 from nodes.transport import sockets
 from nodes.transport.curve import CurveSecurity
 from ops.cluster.status_polling import urls_by_process_name

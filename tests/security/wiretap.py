@@ -11,7 +11,7 @@ from nodes.config.cluster import BOTH, ClusterConfig
 from nodes.rooms import principals
 from nodes.rooms.key_provisioning import ensure_keys
 from nodes.rooms.principals import Principal
-from nodes.rooms.wire.schema import ProgramRequest, Res
+from nodes.rooms.wire.messages import ProgramRequest, Res
 from nodes.transport import sockets
 from ops.cluster.launcher import running_cluster
 from ops.cluster.status_polling import fetch_cluster_status

@@ -17,10 +17,10 @@ from es.replication.messages import ENGINE, Ack, Batches, Fetch, Frame, Message,
 from es.replication.role_transitions import Role
 from es.replication.timing import Timing
 from es.testing.checker import InvariantViolation
-from es.testing.cluster import SimulatedNode
+from es.testing.cluster import READER, SimulatedNode
 from es.testing.example_ledger import Ledger
 from es.testing.fault_profile import FaultProfile
-from es.testing.faulty_cluster import READER, FaultyCluster, ReadProbeMachine
+from es.testing.faulty_cluster import FaultyCluster, ReadProbeMachine
 from es.testing.ledger_workload import LedgerLoad
 
 NAMES = ("a", "b", "c")

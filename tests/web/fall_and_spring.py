@@ -7,7 +7,7 @@ from uuid import uuid4
 
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.principals import OPERATOR
-from nodes.rooms.wire.schema import DatesRequest, OpenRequest
+from nodes.rooms.wire.messages import DatesRequest, OpenRequest
 from projections.rooms.domain.catalog import CLASSROOM, Room
 from tests.web.in_process import in_process_cluster
 from tests.web.site import Site

@@ -32,10 +32,11 @@ from nodes.process.loop import Loop
 from nodes.replication import server as replication_server
 from nodes.replication import witness
 from nodes.replication.datadir import create_data_directories
+from nodes.replication.status_client import fetch_status
 from nodes.rooms.faculty import process as faculty
 from nodes.rooms.server import process as server
 from ops.cluster.listen_address import open_listeners
-from ops.cluster.status_polling import fetch_cluster_status, fetch_status, why_cluster_not_ready
+from ops.cluster.status_polling import fetch_cluster_status, why_cluster_not_ready
 from ops.config.application_lookup import initial_principals
 from ops.config.catalog_file import configured_catalog
 from ops.config.directory import log_directory, prepare_cluster, run_directory, term_name_for_date, write_running_config

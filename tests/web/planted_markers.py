@@ -6,7 +6,7 @@ from uuid import uuid4
 from nodes.rooms import principals
 from nodes.rooms.client.sender import Sender, SenderIdentity
 from nodes.rooms.principals import OPERATOR
-from nodes.rooms.wire.schema import ReinstateRequest
+from nodes.rooms.wire.messages import ReinstateRequest
 from ops.commands.cluster.grants import open_grant_log
 from ops.services.server_requests import send_directory_change
 from projections.rooms.directory import events

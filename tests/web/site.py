@@ -14,7 +14,7 @@ from playwright.sync_api import Browser, BrowserContext, ConsoleMessage, Error, 
 from playwright.sync_api import TimeoutError as TimedOut
 
 from nodes.config.cluster import ClusterConfig
-from ops.cluster.status_polling import fetch_status
+from nodes.replication.status_client import fetch_status
 from ops.commands.web.command import create_sign_in_link
 from ops.config.directory import config_in_force
 from ops.config.web_address import local_web_interface, web_base_url

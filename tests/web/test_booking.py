@@ -6,7 +6,7 @@ import pytest
 from playwright.sync_api import expect
 
 from nodes.rooms.client.sender import Sender
-from nodes.rooms.wire.schema import ProgramRequest
+from nodes.rooms.wire.messages import ProgramRequest
 from projections.rooms.domain.requirements import Requirements
 from tests.web.client import Client
 from tests.web.site import Site

@@ -14,10 +14,10 @@ from websockets.exceptions import ConnectionClosed
 from websockets.sync.client import connect, unix_connect
 
 from nodes.keys.principals import Principal
+from nodes.replication.status_client import fetch_status
 from ops.chat.bootstrap import create_and_allow_keys, ensure_chat_directory
 from ops.cluster.session_key import SESSION_KEY_FILE, read_session_key
 from ops.cluster.sign_in_codes import create_sign_in_code
-from ops.cluster.status_polling import fetch_status
 from ops.config.directory import config_in_force
 from ops.config.web_address import local_web_interface
 from ops.errors import REFUSED

@@ -15,9 +15,9 @@ from python_calamine import CalamineWorkbook
 
 from nodes.chat.wire import ShowGroup
 from nodes.keys.principals import Principal
+from nodes.replication.status_client import fetch_status
 from ops.chat.bootstrap import locate_chat
 from ops.chat.sign_in_links import create_sign_in_link
-from ops.cluster.status_polling import fetch_status
 from ops.commands.chat.command_helpers import send_to_group_manager
 from tests.process.running_cluster import aulario, wait_for
 from tests.web.crowd import crowd

@@ -6,7 +6,7 @@ import pytest
 
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.principals import OPERATOR
-from nodes.rooms.wire.schema import TermChangeReply
+from nodes.rooms.wire.messages import TermChangeReply
 from ops.log.local_log import LocalLog
 from ops.services.bookings.correct import TermCorrection
 from ops.services.closures.closing import plan_closure

@@ -5,7 +5,7 @@ import shutil
 
 import pytest
 
-from nodes.rooms.wire.schema import OpenRequest
+from nodes.rooms.wire.messages import OpenRequest
 from ops.services.terms.room_names import rooms_by_name
 from ops.web.actions.commands import CommandSender
 from tests.process.running_cluster import aulario

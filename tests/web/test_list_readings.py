@@ -5,8 +5,8 @@ from unittest.mock import patch
 import pytest
 
 from nodes.rooms.principals import OPERATOR
-from ops.lists import requests
 from ops.lists.courses import section_reader
+from ops.lists.list_options import TermDetails
 from ops.lists.rooms import read_rooms
 from ops.services.imports.list_reader import ListReader
 from ops.services.imports.section_import import SectionsToImport, _read_file
@@ -27,7 +27,7 @@ def readings():
 
 def test_api_reads_a_list_once(site, readings):
     # The API imports in a child process, whose calls cannot be counted here.
-    reader = ListReader("once", requests.TermDetails(catalog=read_rooms(ROOMS.encode()).catalog), None, False)
+    reader = ListReader("once", TermDetails(catalog=read_rooms(ROOMS.encode()).catalog), None, False)
     sections = SectionsToImport("once", (), file=LIST.encode(), faculty=1, keep_rooms=True)
     parsed_file = _read_file(reader, site.cluster.config, Actor.with_key(OPERATOR), sections)
     assert (len(parsed_file.requests), parsed_file.keeps_rooms, readings.call_count) == (2, True, 1)

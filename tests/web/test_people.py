@@ -2,10 +2,11 @@
 
 import pytest
 
-from ops.cluster.grants.model import TOKEN, AccessGrant, hash_secret, now_us
+from ops.cluster.grants.model import AccessGrant, hash_secret, now_us
 from ops.errors import REFUSED, USAGE
 from ops.log.reader import committed_batches, open_log_readonly
 from ops.web.api.tokens import READ_ONLY
+from projections.rooms.directory.grants import TOKEN
 from projections.rooms.domain.attribution import PROXY, Attribution
 from projections.rooms.history.store import RequestHistory
 from tests.api.feeds import grants_of

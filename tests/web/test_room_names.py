@@ -7,7 +7,7 @@ from datetime import date
 import pytest
 
 from nodes.rooms.principals import OPERATOR
-from nodes.rooms.wire.schema import DatesRequest, OpenRequest, Res
+from nodes.rooms.wire.messages import DatesRequest, OpenRequest, Res
 from ops.services.errors import InvalidInput
 from ops.services.plans import Actor
 from ops.services.terms.opening import TermRoomList

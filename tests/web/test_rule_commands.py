@@ -7,7 +7,7 @@ import pytest
 
 from nodes.rooms import principals
 from nodes.rooms.client.sender import Sender
-from nodes.rooms.wire.schema import ProgramRequest
+from nodes.rooms.wire.messages import ProgramRequest
 from projections.rooms.commands import Proposal, Reserve
 from projections.rooms.domain.attribution import PROXY, Attribution
 from tests.unit.rooms.ruled_campus import on, weekly

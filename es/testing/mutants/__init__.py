@@ -26,8 +26,9 @@ from es.replication.messages import (
     Register,
     sorted_members,
 )
-from es.replication.primary import PendingRead, PrimaryRole
+from es.replication.primary import PrimaryRole
 from es.replication.progress import PeerProgress, ProgressTracker
+from es.replication.read_queue import PendingRead
 from es.replication.replica import Replica
 from es.replication.role_transitions import Role
 from es.replication.witness import Witness, WitnessEffect

@@ -11,7 +11,7 @@ from es.name_validation import TEXT_CHARS_MAX
 from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import ClusterConfig
 from nodes.process.histogram import LEG_BOUNDS_US, Histogram
-from nodes.process.loop import drain, read_clock
+from nodes.process.loop import Socket, drain, read_clock
 from nodes.replication.heartbeat_format import NODE_TOPIC, ServerHeartbeat, decode_node_heartbeat
 from nodes.rooms import principals
 from nodes.rooms.client.call import PendingCall, ServerAnswer
@@ -19,7 +19,7 @@ from nodes.rooms.client.connection import MAINTENANCE_US, PrimaryConnection
 from nodes.rooms.client.routing import build_acceptance, build_booking, configured_program_ids
 from nodes.rooms.faculty.recent_latencies import RecentLatencies
 from nodes.rooms.outage_reasons import is_copy_shortage
-from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
+from nodes.rooms.wire.messages import UNKNOWN, ProgramRequest, Res
 from nodes.transport import sockets
 from nodes.transport.curve import CurveSecurity, NoSecurity, security_of
 from nodes.transport.reconnect_watchdog import Reconnector
@@ -59,7 +59,7 @@ class DirectClient(PrimaryConnection):
         self.recent_latencies = RecentLatencies()
         self.heartbeats: dict[str, tuple[ServerHeartbeat, ClockReading]] = {}
         self._heartbeat_positions: deque[tuple[int, int]] = deque(maxlen=POSITIONS_MAX)
-        self._heartbeat_sockets: dict[str, sockets.Socket] = {}
+        self._heartbeat_sockets: dict[str, Socket] = {}
         self._program_ids = configured_program_ids(config)
         self._bookings_in_doubt: deque[tuple[int, str]] = deque(maxlen=IN_DOUBT_MAX)
         servers = {server.name: server.requests for server in config.servers}
@@ -167,7 +167,7 @@ class DirectClient(PrimaryConnection):
             self._reconnector.watch_socket(socket)
             self._heartbeat_sockets[server.name] = socket
 
-    def _on_heartbeats(self, server: str, socket: sockets.Socket, now: ClockReading) -> None:
+    def _on_heartbeats(self, server: str, socket: Socket, now: ClockReading) -> None:
         heartbeats = [decode_node_heartbeat(frames[0]) for frames in drain(socket)]
         heartbeat = heartbeats[-1] if heartbeats else None
         if heartbeat is None or heartbeat.node != server:  # a server may only report about itself

@@ -7,7 +7,7 @@ from uuid import uuid4
 
 from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.keys.allow_list import AllowList
-from nodes.keys.public_keys import KeysError
+from nodes.keys.key_file import KeysError
 from nodes.rooms import principals
 from nodes.rooms.client.call import ServerAnswer
 from nodes.rooms.client.sender import Sender

@@ -17,7 +17,7 @@ from nodes.rooms.clients.concurrent_requests import RequestToSend
 from nodes.rooms.clients.interrupts import defer_interrupts, interruptible
 from nodes.rooms.clients.ordered_requests import ask_in_order
 from nodes.rooms.clients.send_queue import SendQueue
-from nodes.rooms.wire.schema import ProgramRequest, Res
+from nodes.rooms.wire.messages import ProgramRequest, Res
 from nodes.transport.sockets import context
 from projections.rooms.domain.requirements import ANY
 

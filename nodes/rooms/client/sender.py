@@ -11,7 +11,8 @@ lazy from concurrent.futures import Future
 
 from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.keys.allow_list_watcher import AllowListWatcher
-from nodes.keys.public_keys import KeysError, allowed_directory
+from nodes.keys.key_file import KeysError
+from nodes.keys.public_keys import allowed_directory
 from nodes.process.loop import read_clock
 from nodes.rooms import principals
 from nodes.rooms.client.account import invoking_user_name
@@ -27,8 +28,15 @@ from nodes.rooms.clients.auth_monitor import NOT_REACHED
 from nodes.rooms.clients.interrupts import defer_interrupts
 from nodes.rooms.clients.program_client import NOT_LET_IN, AdaptiveTimeout, NoAnswer, ask
 from nodes.rooms.principals import OPERATOR, Principal
-from nodes.rooms.wire.messages import RegistrarRequest, ReinstateRequest, ReleaseRequest
-from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, RegistrarAnswer, Res
+from nodes.rooms.wire.messages import (
+    UNKNOWN,
+    ProgramRequest,
+    RegistrarAnswer,
+    RegistrarRequest,
+    ReinstateRequest,
+    ReleaseRequest,
+    Res,
+)
 from nodes.transport.curve import CurveSecurity, NoSecurity, security_of
 from nodes.transport.encoding import Encoding
 from nodes.transport.sockets import context

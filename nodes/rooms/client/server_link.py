@@ -6,11 +6,11 @@ from typing import Final
 import zmq
 
 from es.replication.clock_reading import ClockReading
-from nodes.process.loop import Loop, drain
+from nodes.process.loop import Loop, Socket, drain
 from nodes.rooms import principals, wire
 from nodes.rooms.client.call import PendingCall, ServerAnswer
 from nodes.rooms.clients.auth_monitor import AuthMonitor
-from nodes.rooms.wire.schema import DroppedMessage, InvalidMessage, Res, ServerRequest
+from nodes.rooms.wire.messages import DroppedMessage, InvalidMessage, Res, ServerRequest
 from nodes.transport import sockets
 from nodes.transport.encoding import ARRAY_NODES_MAX, Encoding, pack_payloads
 from projections.rooms.commands import ACK_TIMEOUT, Answer, Proposal, Reserve
@@ -38,7 +38,7 @@ class ServerLink:
         """The attempts whose replies may still arrive, by transaction id."""
         self._holds: dict[str, int] = {}
         """The faculty of each proposal whose expiry the server may report on this connection, by transaction id."""
-        self._socket: sockets.Socket | None = None
+        self._socket: Socket | None = None
         self._monitor: AuthMonitor | None = None
         self._opened_us = self.listening_us = 0
         """When the socket was opened, and when a process was last seen to listen at the endpoint."""

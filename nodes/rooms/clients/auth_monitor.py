@@ -13,10 +13,10 @@ from typing import Final
 import zmq
 
 from nodes.keys.allow_list_watcher import CHECK_US
-from nodes.process.loop import drain
-from nodes.rooms.wire.schema import Res
+from nodes.process.loop import Socket, drain
+from nodes.rooms.wire.messages import Res
 from nodes.transport import tcp_inspection
-from nodes.transport.sockets import Socket, decode_monitor_event
+from nodes.transport.sockets import decode_monitor_event
 from projections.rooms.commands import UNAVAILABLE
 
 WELCOMED_BYTES: Final = 64 + 2 + 168

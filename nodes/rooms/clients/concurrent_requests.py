@@ -16,14 +16,13 @@ import zmq
 from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import ClusterConfig, FacultyConfig
 from nodes.process.host_names import wait_for_addresses
-from nodes.process.loop import Loop, read_clock
+from nodes.process.loop import Loop, Socket, read_clock
 from nodes.rooms import principals
 from nodes.rooms.clients.program_client import AdaptiveTimeout, NoAnswer, ProgramReply, RequestRetryState
 from nodes.rooms.clients.result_journal import ResultJournal
-from nodes.rooms.wire.messages import NOT_RETRIED
-from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
+from nodes.rooms.wire.messages import NOT_RETRIED, UNKNOWN, ProgramRequest, Res
 from nodes.transport import sockets
-from nodes.transport.sockets import Context, Socket, SocketSecurity
+from nodes.transport.sockets import Context, SocketSecurity
 from projections.rooms.commands import UNAVAILABLE
 from projections.rooms.history.latency import DEFINITE, FinalReply
 

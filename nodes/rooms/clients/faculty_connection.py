@@ -3,11 +3,11 @@
 from collections.abc import Iterable
 from typing import Final
 
-from nodes.process.loop import drain
+from nodes.process.loop import Socket, drain
 from nodes.rooms import wire
-from nodes.rooms.wire.schema import InvalidMessage, ProgramRequest, Res
+from nodes.rooms.wire.messages import InvalidMessage, ProgramRequest, Res
 from nodes.transport.encoding import SMALL_BYTES, Encoding, pack_payloads, pack_single_payload, starts_array
-from nodes.transport.sockets import Socket, send_parts
+from nodes.transport.sockets import send_parts
 
 _ARRAY_REFUSAL: Final = InvalidMessage("", "message", wire.NO_ARRAYS_RULE).as_res().reason
 

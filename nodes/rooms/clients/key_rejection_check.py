@@ -9,15 +9,16 @@ import zmq
 from nodes.config.cluster import ClusterConfig, FacultyConfig, ServerConfig
 from nodes.keys.allow_list import AllowList
 from nodes.process.host_names import wait_for_addresses
-from nodes.process.loop import read_clock
+from nodes.process.loop import Socket, read_clock
 from nodes.replication.heartbeat_format import NODE_TOPIC
 from nodes.rooms import principals, wire
 from nodes.rooms.permissions import PROGRAMS
 from nodes.rooms.principals import Principal
-from nodes.rooms.wire.schema import ProgramRequest
-from nodes.transport import authorization, sockets
+from nodes.rooms.wire.messages import ProgramRequest
+from nodes.transport import sockets
 from nodes.transport.encoding import Encoding
-from nodes.transport.sockets import Context, Socket, SocketSecurity
+from nodes.transport.listener_names import BATCHES, BEACONS, HEARTBEATS, REPAIR, REQUESTS, WITNESS
+from nodes.transport.sockets import Context, SocketSecurity
 from projections.rooms.commands import Reserve
 
 PATIENCE_US: Final = 1_000_000
@@ -83,25 +84,25 @@ def probe_with_unknown_key(
             [wire.encode(_PROGRAM, Encoding.JSON)],
         ),
         (
-            authorization.REQUESTS,
+            REQUESTS,
             server.http,
             lambda security: sockets.connect_request_dealer(context, server.requests, server_principal, security),
             [b"", wire.encode(_SOL, Encoding.MSGPACK)],
         ),
         (
-            authorization.REPAIR,
+            REPAIR,
             server.http,
             lambda security: sockets.connect_repair_dealer(context, server.repair, server_principal, security),
             [_ARBITRARY_PAYLOAD],
         ),
         (
-            authorization.WITNESS,
+            WITNESS,
             config.witness.http,
             lambda security: sockets.connect_witness_dealer(context, config.witness.endpoint, security),
             [_ARBITRARY_PAYLOAD],
         ),
         (
-            authorization.HEARTBEATS,
+            HEARTBEATS,
             server.http,
             lambda security: sockets.subscribe_to_heartbeats(
                 context, server.heartbeats, NODE_TOPIC, server_principal, security
@@ -109,13 +110,13 @@ def probe_with_unknown_key(
             [],
         ),
         (
-            authorization.BATCHES,
+            BATCHES,
             server.http,
             lambda security: sockets.subscribe_to_batches(context, server.batches, server_principal, security),
             [],
         ),
         (
-            authorization.BEACONS,
+            BEACONS,
             server.http,
             lambda security: sockets.subscribe_to_beacons(context, server.beacons, server_principal, security),
             [],

@@ -7,14 +7,8 @@ from typing import NamedTuple, TypeAlias, overload
 from nodes.config.cluster import TimingConfig
 from nodes.process.loop import read_clock
 from nodes.rooms import wire
-from nodes.rooms.client.call import FIRST_RETRY_US as FIRST_RETRY_US
-from nodes.rooms.client.call import PAUSE_S as PAUSE_S
-from nodes.rooms.client.call import ROUND_US as ROUND_US
-from nodes.rooms.client.call import ServerAnswer as ServerAnswer
 from nodes.rooms.client.connection import PrimaryConnection
-from nodes.rooms.clients.auth_monitor import NOT_REACHED as NOT_REACHED
-from nodes.rooms.wire.messages import RegistrarRequest as RegistrarRequest
-from nodes.rooms.wire.schema import CorrectRequest, PlacementsRequest, RegistrarAnswer
+from nodes.rooms.wire.messages import CorrectRequest, PlacementsRequest, RegistrarAnswer, RegistrarRequest
 from nodes.transport.encoding import SINGLE_NODES_MAX, Encoding, pack_single_payload
 from nodes.transport.sockets import Context, SocketSecurity
 from projections.rooms.commands import Answer, Change, CorrectPlacements, Proposal, Reserve

@@ -17,9 +17,8 @@ from nodes.rooms import principals
 from nodes.rooms.clients.concurrent_requests import ASKS_MAX, SLACK_US, RequestToSend
 from nodes.rooms.clients.faculty_connection import FacultyConnection
 from nodes.rooms.clients.send_queue import SendQueue
-from nodes.rooms.wire.messages import NOT_RETRIED
+from nodes.rooms.wire.messages import NOT_RETRIED, UNKNOWN, ProgramRequest, Res
 from nodes.rooms.wire.older_releases import too_old_refusal
-from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport import sockets
 from nodes.transport.sockets import Context, SocketSecurity
 from projections.rooms.commands import UNAVAILABLE

@@ -11,8 +11,8 @@ from nodes.rooms import wire
 from nodes.rooms.clients.auth_monitor import not_reached_result
 from nodes.rooms.clients.interrupts import interruptible
 from nodes.rooms.clients.request_attempt import send_once
+from nodes.rooms.wire.messages import UNKNOWN, ProgramRequest, Res
 from nodes.rooms.wire.older_releases import too_old_refusal
-from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport.encoding import Encoding
 from nodes.transport.sockets import Context, SocketSecurity
 from projections.rooms.commands import UNAVAILABLE

@@ -5,8 +5,8 @@ from typing import NamedTuple
 
 from es.testing.checker import RequestSpan
 from nodes.process.loop import read_clock
-from nodes.rooms.wire.schema import Res
-from projections.rooms.audit.checker import ObservedAllocation
+from nodes.rooms.wire.messages import Res
+from projections.rooms.audit.client_observations import ObservedAllocation
 from projections.rooms.commands import ACCEPTED, INVALID
 
 

@@ -20,17 +20,16 @@ from es.errors import EsError
 from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import ClusterConfig, FacultyConfig
 from nodes.process.host_names import wait_for_addresses
-from nodes.process.loop import Loop, drain, read_clock
+from nodes.process.loop import Loop, Socket, drain, read_clock
 from nodes.replication.heartbeat_format import NODE_TOPIC, decode_node_heartbeat
 from nodes.rooms import principals, wire
 from nodes.rooms.clients.result_journal import ResultJournal
 from nodes.rooms.key_provisioning import ensure_keys
-from nodes.rooms.wire.messages import NOT_RETRIED
-from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
+from nodes.rooms.wire.messages import NOT_RETRIED, UNKNOWN, ProgramRequest, Res
 from nodes.transport import sockets
 from nodes.transport.curve import security_of
 from nodes.transport.encoding import Encoding, pack_payloads
-from nodes.transport.sockets import Context, Socket
+from nodes.transport.sockets import Context
 from projections.rooms.commands import UNAVAILABLE, Answer, Proposal, Reserve
 
 TERM_TRANSACTIONS: Final = 250

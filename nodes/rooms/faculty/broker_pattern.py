@@ -8,10 +8,10 @@ import zmq
 
 from es.replication.clock_reading import ClockReading
 from nodes.keys import principals
+from nodes.process.loop import Socket
 from nodes.rooms.faculty.io_shell import FacultyShell
 from nodes.rooms.faculty.server_connections import CONNECTIONS_MAX, PerRequestConnections
 from nodes.transport import sockets
-from nodes.transport.sockets import Socket
 
 PATTERN: Final = "lbb"
 

@@ -4,7 +4,7 @@ from collections import OrderedDict
 from typing import Final, NamedTuple
 
 from nodes.rooms.faculty.transaction import Transaction
-from nodes.rooms.wire.schema import Receipt
+from nodes.rooms.wire.messages import Receipt
 from projections.rooms.commands import Reserve
 
 UNSURE_MAX: Final = 10_000

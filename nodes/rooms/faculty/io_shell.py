@@ -45,7 +45,7 @@ from nodes.rooms.faculty.unreachable_servers import UnreachableServers
 from nodes.rooms.latency_file import LatencyFileWriter
 from nodes.rooms.permissions import PROGRAMS
 from nodes.rooms.principals import program_id_of
-from nodes.rooms.wire.schema import DroppedMessage, InvalidMessage
+from nodes.rooms.wire.messages import DroppedMessage, InvalidMessage
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.encoding import SMALL_BYTES, pack_payloads, pack_single_payload

@@ -15,7 +15,7 @@ from nodes.replication.application_failures import OnFailure, reraise
 from nodes.rooms import wire
 from nodes.rooms.faculty.core import IN_FLIGHT_MAX, FacultyCore
 from nodes.rooms.faculty.effects import AcknowledgeEmptyArray, Effect, SavePrograms
-from nodes.rooms.wire.schema import DroppedMessage, Malformed, ProgramRequest
+from nodes.rooms.wire.messages import DroppedMessage, Malformed, ProgramRequest
 from nodes.transport.encoding import SMALL_BYTES, Encoding, Payload, starts_array
 from nodes.transport.fair_queue import FairQueue, ProcessingProgress
 

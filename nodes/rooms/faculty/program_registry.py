@@ -19,10 +19,11 @@ from es.atomic_files import create_directory, replace_file
 from es.durable_files import attach_path_to_errors
 from es.errors import EsError
 from es.file_descriptors import open_with_spare_descriptor
+from es.name_validation import ID_MAX, TEXT_CHARS_MAX
 from nodes.config.cluster import Programs
 from nodes.config.text_encoding import decode_text
 from nodes.process.logs import logger
-from projections.rooms.domain.limits import ID_MAX, TEXT_CHARS_MAX, Quotas
+from projections.rooms.domain.limits import Quotas
 from projections.rooms.domain.name_matching import SimilarNameIndex
 
 FILE_NAME = "programs.json"

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from es.replication.clock_reading import ClockReading
 from nodes.rooms.client_metrics import is_part_of_import
 from nodes.rooms.faculty.effects import RecordLatency
-from nodes.rooms.wire.schema import Receipt, Res
+from nodes.rooms.wire.messages import Receipt, Res
 from projections.rooms.commands import ACK_TIMEOUT, Answer, Days, Proposal, Reserve
 
 

@@ -17,9 +17,8 @@ from es.replication.replica import Replica
 from nodes.process.histogram import LEG_BOUNDS_US, Histogram
 from nodes.rooms.server.replica_state import rooms_machine_of
 from nodes.rooms.server.write_latencies import WriteLatencies
-from nodes.rooms.wire.messages import FAILED
+from nodes.rooms.wire.messages import FAILED, NOT_ACTIVE, SERVER_STATUSES
 from nodes.rooms.wire.request_types import REQUEST_TYPES
-from nodes.rooms.wire.schema import NOT_ACTIVE, SERVER_STATUSES
 from projections.rooms.commands import (
     ACCEPTED,
     BUSY,

@@ -1,7 +1,8 @@
 """Access to the rooms state machine of a running replica."""
 
 from es.replication.replica import Replica
-from projections.rooms.machine import NAME, RoomsMachine
+from projections.rooms.events import NAME
+from projections.rooms.machine import RoomsMachine
 
 
 def rooms_machine_of(replica: Replica) -> RoomsMachine:

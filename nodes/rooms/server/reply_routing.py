@@ -9,7 +9,7 @@ from nodes.keys.principals import Principal
 from nodes.rooms import wire
 from nodes.rooms.server.worker_protocol import encode_job, to_tagged_tuple
 from nodes.rooms.server.write_latencies import WriteKind
-from nodes.rooms.wire.schema import RegistrarAnswer
+from nodes.rooms.wire.messages import RegistrarAnswer
 from nodes.transport.encoding import Encoding, Payload, pack_payloads
 from projections.rooms.commands import Days, Proposal
 

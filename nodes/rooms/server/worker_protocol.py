@@ -16,15 +16,8 @@ from typing import Any, Final
 import msgpack
 
 from nodes.rooms import wire
-from nodes.rooms.wire.schema import (
-    SHAPES,
-    DirectoryRequest,
-    DroppedMessage,
-    InvalidMessage,
-    Receipt,
-    Res,
-    ServerRequest,
-)
+from nodes.rooms.wire.messages import DirectoryRequest, DroppedMessage, InvalidMessage, Receipt, Res, ServerRequest
+from nodes.rooms.wire.schema import SHAPES
 from nodes.transport.encoding import Encoding, pack_single_payload
 from projections.rooms.commands import (
     Amendment,

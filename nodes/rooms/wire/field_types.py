@@ -6,7 +6,7 @@ from typing import Annotated, Any, Final, Literal, NamedTuple
 
 from msgspec import Meta
 
-from es.name_validation import is_name
+from es.name_validation import ID_MAX, TEXT_CHARS_MAX, is_name
 from nodes.rooms.wire.fields import (
     NAME,
     NONEMPTY,
@@ -32,12 +32,10 @@ from projections.rooms.domain.limits import (
     CHANGES_MAX,
     HOLD_MS_MAX,
     HOLD_MS_MIN,
-    ID_MAX,
     LABELS_ASKED_MAX,
     MEETINGS_MAX,
     ROOMS_MAX,
     ROOMS_PER_REQUEST_MAX,
-    TEXT_CHARS_MAX,
     WEEK_TEXTS_MAX,
 )
 from projections.rooms.domain.meeting_times import (

@@ -7,6 +7,7 @@ Room requests (SOL), answers to proposals (ACK) and proposals (PROP) use `Reserv
 # No postponed annotations here: NamedTuple would compile each one whenever a command starts.
 from typing import Final, NamedTuple, TypeAlias
 
+from es.name_validation import TEXT_CHARS_MAX
 from projections.rooms.commands import (
     ACCEPTED,
     BAD_FIELD,
@@ -28,7 +29,6 @@ from projections.rooms.decisions.field_validation import format_field_name
 from projections.rooms.directory.events import DirectoryChange
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.catalog import Room
-from projections.rooms.domain.limits import TEXT_CHARS_MAX
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import Requirements

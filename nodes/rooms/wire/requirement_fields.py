@@ -10,7 +10,7 @@ from functools import partial
 from itertools import chain
 from typing import Any, Final
 
-from es.name_validation import is_name
+from es.name_validation import TEXT_CHARS_MAX, is_name
 from nodes.rooms.wire.field_types import HOURS, LABELS, WEEKS
 from nodes.rooms.wire.fields import (
     BOOL,
@@ -40,7 +40,6 @@ from projections.rooms.domain.limits import (
     SCHEDULE_MAX,
     SERIES_BYTES_MAX,
     SERIES_PARTS_MAX,
-    TEXT_CHARS_MAX,
     WEEKS_MAX,
 )
 from projections.rooms.domain.meeting_times import DAYS

@@ -22,8 +22,9 @@ from es.atomic_files import remove_file
 from es.durable_files import flush_directory
 from nodes.keys.key_file import make_directory, malformed_key_error, parse_fields, read, store
 from nodes.rooms.principals import Principal, principal
-from ops.cluster.grants.model import FEED, LINK, TOKEN, AccessGrant
+from ops.cluster.grants.model import AccessGrant
 from ops.cluster.sign_in_codes import web_directory
+from projections.rooms.directory.grants import FEED, LINK, TOKEN
 from projections.rooms.domain.attribution import Attribution
 
 _FOLDERS: Final = {LINK: "invitations", TOKEN: "tokens", FEED: "calendars"}

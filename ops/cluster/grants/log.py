@@ -5,15 +5,14 @@ from itertools import batched
 from uuid import uuid4
 
 from nodes.config.cluster import CURVE, ClusterConfig
-from nodes.keys.public_keys import KeysError
+from nodes.keys.key_file import KeysError
 from nodes.keys.secret_keys import has_secret
 from nodes.rooms import principals
 from nodes.rooms.client.routing import SenderIdentity
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.outage_reasons import is_copy_shortage
 from nodes.rooms.principals import OPERATOR, Principal
-from nodes.rooms.wire.messages import DirectoryRequest, Receipt
-from nodes.rooms.wire.schema import UNKNOWN, Res
+from nodes.rooms.wire.messages import UNKNOWN, DirectoryRequest, Receipt, Res
 from ops.cluster.grants.model import AccessGrant, ChangeRejected, GrantRefused, NoPrimary
 from projections.rooms.commands import ACCEPTED, LIMIT_REACHED, UNAVAILABLE
 from projections.rooms.directory import events, grants

@@ -7,10 +7,7 @@ from typing import Final, NamedTuple
 
 from es.errors import EsError
 from nodes.keys.principals import Principal
-from projections.rooms.directory.grants import FEED as FEED
-from projections.rooms.directory.grants import LINK as LINK
-from projections.rooms.directory.grants import TOKEN as TOKEN
-from projections.rooms.directory.grants import grant_id_of
+from projections.rooms.directory.grants import LINK, grant_id_of
 
 ROLES: Final = ("operator", "auditor", "faculty", "program")
 """Principal kinds that people can act as, in order of preference for a session's key."""

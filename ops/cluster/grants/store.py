@@ -12,23 +12,14 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from nodes.config.cluster import CURVE, ClusterConfig
+from nodes.keys.key_file import KeysError
 from nodes.keys.principals import Principal
-from nodes.keys.public_keys import KeysError, is_key_file_allowed
+from nodes.keys.public_keys import is_key_file_allowed
 from ops.cluster.grants.files import GrantFiles
 from ops.cluster.grants.log import GrantLog
-from ops.cluster.grants.model import (
-    FEED,
-    FEED_PATH,
-    LINK,
-    TOKEN,
-    AccessGrant,
-    ChangeRejected,
-    NoPrimary,
-    hash_secret,
-    now_us,
-)
+from ops.cluster.grants.model import FEED_PATH, AccessGrant, ChangeRejected, NoPrimary, hash_secret, now_us
 from ops.text.reasons import REVOKED
-from projections.rooms.directory.grants import PERSON, grant_id_of
+from projections.rooms.directory.grants import FEED, LINK, PERSON, TOKEN, grant_id_of
 from projections.rooms.domain.attribution import OIDC, PROXY, Attribution
 
 COMPROMISED: Final = "compromised"

@@ -18,6 +18,7 @@ from nodes.keys.key_management import LOCAL
 from nodes.keys.machine_keys import create_machine_keys, recorded_fingerprints, replace_machine_keys
 from nodes.keys.public_keys import PublicKeys, add_to_allow_list
 from nodes.keys.secret_keys import stored_secrets
+from nodes.replication.status_client import fetch_status
 from ops.cluster.grants.store import COMPROMISED, GrantStore
 from ops.cluster.machines import bundle
 from ops.cluster.machines.bundle_contents import add_program_ids, copy_public_keys, copy_settings, machine_principals
@@ -28,7 +29,7 @@ from ops.cluster.session_key import (
     generate_session_key,
     read_session_key,
 )
-from ops.cluster.status_polling import connected_processes, fetch_cluster_status, fetch_status, process_label
+from ops.cluster.status_polling import connected_processes, fetch_cluster_status, process_label
 from ops.commands.cluster.grants import open_grant_store, warn_if_not_replicated
 from ops.commands.terminal.options import FILE_THERE, directory_option
 from ops.commands.terminal.output import print_notes

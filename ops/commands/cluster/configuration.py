@@ -42,7 +42,8 @@ lazy from nodes.replication.datadir import create_data_directories, initialise_s
 lazy from nodes.replication.server import DOORS
 lazy from nodes.rooms.configured_machine import configured_calendars
 lazy from nodes.rooms.permissions import PROGRAMS
-lazy from nodes.transport.authorization import HEARTBEATS, REQUESTS, WITNESS
+lazy from nodes.transport.authorization import REQUESTS
+lazy from nodes.transport.listener_names import HEARTBEATS, WITNESS
 lazy from ops.cluster.systemd_units import describe_installation, write_units
 lazy from ops.commands.machines.new_cluster import create_bundles
 lazy from ops.config.catalog_file import cell_format_note, configured_catalog, describe_reserved_rooms_column

@@ -1,7 +1,7 @@
 """Name the next command for someone who starts a cluster's processes by hand."""
 
 from nodes.config.cluster import ROOMS, ClusterConfig
-from ops.cluster.status_polling import fetch_status
+from nodes.replication.status_client import fetch_status
 from ops.config.command_lines import pasteable_command
 
 

@@ -11,6 +11,7 @@ import click
 from click.core import ParameterSource
 
 from es.errors import LogError
+from es.name_validation import ID_MAX
 from nodes.config.cluster import ConfigError
 from ops.commands.terminal.options import DATE, NAME, cluster_options
 from ops.config.cluster_options import ClusterOptions
@@ -26,7 +27,6 @@ from ops.log.reader import (
     resolve_log_directory,
 )
 from ops.log.subprocess_reader import call_in_child_process
-from projections.rooms.domain.limits import ID_MAX
 
 
 class LogDirectory(click.Path):

@@ -8,7 +8,8 @@ from typing import Any
 import click
 
 from nodes.config.cluster import ClusterConfig
-from nodes.keys.public_keys import KeysError, PublicKeys, load_public_key
+from nodes.keys.key_file import KeysError
+from nodes.keys.public_keys import PublicKeys, load_public_key
 from ops.commands.log.options import log_options
 from ops.commands.log.queries import open_log_source
 from ops.commands.terminal.abbreviations import short_hash

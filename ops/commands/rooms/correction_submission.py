@@ -7,7 +7,7 @@ from uuid import uuid4
 import click
 
 from nodes.rooms.principals import Principal
-from nodes.rooms.wire.schema import Receipt, Res
+from nodes.rooms.wire.messages import Receipt, Res
 from ops.commands.log.command_log import local_log
 from ops.commands.rooms.operator_requests import (
     ReplyDetails,

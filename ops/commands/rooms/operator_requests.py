@@ -6,6 +6,7 @@ from typing import Any, NamedTuple, TypeAlias
 
 import click
 
+from es.name_validation import ID_MAX
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import wire
 from nodes.rooms.client.sender import Sender
@@ -15,7 +16,7 @@ from nodes.rooms.clients.operator_client import payload_of
 from nodes.rooms.clients.program_client import NOT_LET_IN
 from nodes.rooms.permissions import ROLES
 from nodes.rooms.principals import OPERATOR, Principal
-from nodes.rooms.wire.schema import (
+from nodes.rooms.wire.messages import (
     NOT_ACTIVE,
     UNKNOWN,
     DroppedMessage,
@@ -29,8 +30,8 @@ from nodes.rooms.wire.schema import (
     TermChangeReply,
     TermClosedReply,
     TermRequest,
-    fields_of,
 )
+from nodes.rooms.wire.schema import fields_of
 from nodes.transport.authorization import REQUESTS
 from ops.cluster.outage_advice import unreachable_cluster_advice
 from ops.commands.cluster.keys import parse_principal
@@ -45,7 +46,6 @@ from ops.services.server_requests import exit_status_of, ignored_start_date_warn
 from ops.text.formatting import format_count, printable_text
 from ops.text.output_formats import JSON
 from projections.rooms.commands import NOT_FREE, RELEASED
-from projections.rooms.domain.limits import ID_MAX
 
 FACULTY_ID = click.IntRange(0, ID_MAX)
 

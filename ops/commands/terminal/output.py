@@ -19,7 +19,7 @@ from ops.text.output_formats import (
     value_to_text,
     write_csv,
 )
-lazy from nodes.rooms.wire.schema import Receipt
+lazy from nodes.rooms.wire.messages import Receipt
 lazy from ops.text.workbook import build_workbook
 
 EMPTY_CELL = "-"

@@ -11,7 +11,6 @@ from nodes.keys.principals import Principal
 from nodes.keys.secret_keys import has_secret, load_secret
 from nodes.process.service import ignore_hangup_without_terminal, with_priority
 from nodes.rooms.principals import REQUESTER
-from ops.cluster.grants.model import FEED
 from ops.cluster.listen_address import IpAddress, format_host_and_port, is_exposed, open_listeners
 from ops.cluster.sign_in_codes import create_sign_in_code, sign_in_link_command
 from ops.commands.cluster.grants import open_grant_log, open_grant_store, warn_if_not_replicated
@@ -28,6 +27,7 @@ from ops.config.web_address import local_web_interface, web_base_url, web_port
 from ops.errors import USAGE, OperationError
 from ops.text.formatting import printable_text
 from ops.text.output_formats import JSON, TABLE
+from projections.rooms.directory.grants import FEED
 lazy from nodes.process.parent_death import die_with_parent
 lazy from ops.commands.log.queries import longest_history
 lazy from ops.services.calendars.calendar_sections import (

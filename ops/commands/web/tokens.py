@@ -6,7 +6,6 @@ import click
 
 from nodes.keys.principals import Principal
 from nodes.rooms.principals import REQUESTER, VISITOR
-from ops.cluster.grants.model import TOKEN
 from ops.commands.cluster.grants import open_grant_log, warn_if_not_replicated
 from ops.commands.cluster.keys import parse_principal
 from ops.commands.terminal.options import directory_option
@@ -16,6 +15,7 @@ from ops.config.time_zone import local_datetime
 from ops.errors import USAGE, OperationError
 from ops.text.formatting import printable_text
 from ops.text.output_formats import JSON, TABLE
+from projections.rooms.directory.grants import TOKEN
 lazy from ops.commands.log.queries import longest_history
 lazy from ops.text.translations import get_translations
 lazy from ops.web.api.tokens import READ_ONLY, TokenRefused, create_token, find_tokens_by_name

@@ -15,9 +15,9 @@ from uuid import uuid4
 
 from nodes.config.cluster import FacultyConfig
 from nodes.config.file import render_toml
+from nodes.replication.status_client import fetch_status
 from nodes.rooms.clients.concurrent_requests import RequestToSend
-from nodes.rooms.wire.schema import ProgramRequest
-from ops.cluster.status_polling import fetch_status
+from nodes.rooms.wire.messages import ProgramRequest
 from ops.lab.consistency_check import are_servers_converged
 from ops.lab.drills.tcp_relay import Direction, TcpRelay
 from ops.lab.report.load_driver import LoadDriver
@@ -27,9 +27,9 @@ from ops.lab.report.workloads import stress_step_request_count
 from ops.log.audit import find_rule_violations, first_differing_seq
 from ops.log.reader import committed_batches, open_log_readonly
 from projections.rooms.commands import ACCEPTED, DENIED
-from projections.rooms.domain.transaction_ids import request_id_of
+from projections.rooms.domain.transaction_ids import request_id_key, request_id_of
 from projections.rooms.history.export import EventExporter
-from projections.rooms.history.latency import DEFINITE, FinalReply, LatencyReadModel, request_id_key
+from projections.rooms.history.latency import DEFINITE, FinalReply, LatencyReadModel
 
 SEEN_WITHIN_S: Final = 20.0
 POLL_S: Final = 0.02

@@ -11,7 +11,7 @@ from typing import Any, Final
 import click
 
 from es.machine import Event
-from ops.cluster.launcher import ignore_interrupts, interrupt_on_signals
+from nodes.rooms.clients.interrupts import ignore_interrupts, interrupt_on_signals
 from ops.commands.terminal.exit_codes import OK
 from ops.commands.terminal.options import DIRECTORY
 from ops.commands.terminal.output import output_option, print_json, print_rows, print_table
@@ -27,7 +27,7 @@ from ops.lab.report.translations import LANGUAGES, load_report_translations
 from ops.log.reader import committed_batches, open_log_readonly
 from ops.log.subprocess_reader import call_in_child_process
 from ops.text.output_formats import CSV, JSON, TABLE
-from projections.rooms.machine import NAME
+from projections.rooms.events import NAME
 from projections.rooms.state.write_model import WriteModel
 lazy from ops.lab.report.runner import RunOptions, run_measurement_plan
 

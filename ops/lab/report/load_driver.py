@@ -10,7 +10,7 @@ from nodes.config.cluster import FacultyConfig
 from nodes.rooms import principals
 from nodes.rooms.clients.concurrent_requests import RequestToSend, run_concurrently
 from nodes.rooms.clients.result_journal import ResultJournal
-from nodes.rooms.wire.schema import ProgramRequest
+from nodes.rooms.wire.messages import ProgramRequest
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, SocketSecurity, context
 from ops.cluster.launcher import RunningCluster

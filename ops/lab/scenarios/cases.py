@@ -9,7 +9,7 @@ from uuid import uuid4
 from nodes.rooms import principals
 from nodes.rooms.clients.concurrent_requests import RequestToSend
 from nodes.rooms.clients.operator_client import ProposalReply, ServerReply, ask_servers
-from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
+from nodes.rooms.wire.messages import UNKNOWN, ProgramRequest, Res
 from nodes.transport.curve import security_of
 from ops.config.catalog_file import configured_catalog
 from ops.lab.consistency_check import poll_until

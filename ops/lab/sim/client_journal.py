@@ -5,7 +5,8 @@ from typing import Any
 from es.log.base import EventLog
 from es.testing.checker import InvariantChecker, InvariantViolation
 from projections.rooms import commands, events
-from projections.rooms.audit.checker import EVENTS_OF_ENDINGS, ObservedAllocation, Transaction, check_rooms
+from projections.rooms.audit.checker import check_rooms
+from projections.rooms.audit.client_observations import EVENTS_OF_ENDINGS, ObservedAllocation, Transaction
 from projections.rooms.commands import (
     Answer,
     CloseTerm,
@@ -19,8 +20,9 @@ from projections.rooms.commands import (
     TermResult,
 )
 from projections.rooms.directory.commands import ChangeDirectory
+from projections.rooms.domain.requirements import NO_SUCH_ROOM
 from projections.rooms.domain.transaction_ids import transaction_id_of
-from projections.rooms.machine import NAME
+from projections.rooms.events import NAME
 from projections.rooms.upcast import record_of
 
 OperatorCommand = OpenTerm | Correct | commands.CorrectPlacements | commands.SetTermDates | ChangeDirectory
@@ -93,7 +95,7 @@ class ClientJournal:
             return
         assert isinstance(command, Reserve | Answer | Release)
         transaction = _transaction_key(command)
-        if isinstance(answer, Result) and answer.code == commands.NO_SUCH_ROOM:
+        if isinstance(answer, Result) and answer.code == NO_SUCH_ROOM:
             _assert_expected_reply(isinstance(command, Reserve) and command.fit is not None, command, answer)
             self._check_refusal_precedes_decision(command, transaction, answer, sent_at_seq)
         elif isinstance(answer, Result) and answer.code in FORGOTTEN:

@@ -14,7 +14,7 @@ from es.testing.cluster import SimulatedCluster
 from es.testing.fault_profile import CALM
 from nodes.rooms import wire
 from nodes.rooms.clients.program_client import AdaptiveTimeout, NoAnswer, ProgramReply, RequestRetryState
-from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
+from nodes.rooms.wire.messages import UNKNOWN, ProgramRequest, Res
 from nodes.transport.encoding import Encoding, pack_single_payload
 from ops.lab.sim.faculty_journal import FacultyJournal
 from ops.lab.sim.small_rooms_config import has_no_held_rooms

@@ -4,13 +4,13 @@ from typing import Any, TypeAlias
 
 from es.log.base import EventLog
 from es.testing.checker import InvariantViolation
-from nodes.rooms.wire.schema import NOT_ACTIVE, UNKNOWN, ProgramRequest, Receipt, Res
+from nodes.rooms.wire.messages import NOT_ACTIVE, UNKNOWN, ProgramRequest, Receipt, Res
 from ops.lab.sim.client_journal import ClientJournal
 from projections.rooms import commands, events
-from projections.rooms.audit.checker import Transaction
+from projections.rooms.audit.client_observations import Transaction
 from projections.rooms.commands import Answer, Proposal, Reserve, Result
 from projections.rooms.domain.transaction_ids import transaction_id_of
-from projections.rooms.machine import NAME
+from projections.rooms.events import NAME
 
 TransactionRequest: TypeAlias = tuple[Transaction, ProgramRequest]
 """A request with its transaction. Conflicting requests share a transaction."""

@@ -15,7 +15,7 @@ from nodes.rooms.faculty.core import FacultyCore, _LastHeartbeat
 from nodes.rooms.faculty.effects import Effect, SavePrograms
 from nodes.rooms.faculty.transaction import Transaction
 from nodes.rooms.server.frontend_core import FrontendCore
-from nodes.rooms.wire.schema import ProgramRequest, Res
+from nodes.rooms.wire.messages import ProgramRequest, Res
 from projections.rooms.commands import DENIED, NOT_ENOUGH_ROOMS
 
 _retry = FacultyCore._retry_due_transactions

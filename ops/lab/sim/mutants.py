@@ -24,13 +24,15 @@ from ops.lab.sim.faculty_mutants import FACULTY_MUTANTS
 from projections.rooms.commands import Reserve
 from projections.rooms.decisions import corrections, reserve
 from projections.rooms.decisions.results import result_of
+from projections.rooms.decisions.scratch_occupancy import FreeRooms
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.transaction_ids import admin_command_key, request_id_of
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.state import write_model
 from projections.rooms.state.holds import Holds
 from projections.rooms.state.outcomes import TermCommandOutcome, TransactionOutcome, pack_admin_outcome
-from projections.rooms.state.term import RoomSet, Term, Timetable
+from projections.rooms.state.term import RoomSet, Term
+from projections.rooms.state.timetable import Timetable
 from projections.rooms.state.write_model import WriteModel
 
 _decide = RoomsMachine.decide
@@ -84,7 +86,7 @@ def _release_room_at_all_hours(self: Timetable, room_mask: int, hours: Hours) ->
     return room_mask
 
 
-def _treat_shared_rooms_as_free(self: corrections.FreeRooms, *_: object) -> int:
+def _treat_shared_rooms_as_free(self: FreeRooms, *_: object) -> int:
     return self.free | self.timetable.rooms
 
 
@@ -144,7 +146,7 @@ ROOMS_MUTANTS: dict[str, Mutant] = {
     "moved at whatever hour": Mutant(
         "A14",
         "a correction assigns a shared room at times when it is occupied",
-        ((corrections.FreeRooms, "free_during", _treat_shared_rooms_as_free),),
+        ((FreeRooms, "free_during", _treat_shared_rooms_as_free),),
     ),
     "repeated change done twice": Mutant(
         "A10",

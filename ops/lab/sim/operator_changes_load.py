@@ -26,7 +26,7 @@ from projections.rooms.commands import (
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import DirectoryActivated
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
-from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.requirements import NO_SUCH_ROOM, Requirements
 
 CORRECTION_US: Final = (20_000, 80_000)
 DAYS: Final = tuple(str(MONDAY + timedelta(weekday, weeks=week)) for week in range(2, 8) for weekday in (0, 2))
@@ -178,7 +178,7 @@ class OperatorChangesLoad(RoomsLoad):
 
         A request refused with NO_SUCH_ROOM gets no follow-up, because the server keeps a record only of a list row.
         """
-        if getattr(answer, "code", None) == commands.NO_SUCH_ROOM:
+        if getattr(answer, "code", None) == NO_SUCH_ROOM:
             return None
         step = super()._choose_next_command(client, command, answer)
         return step._replace(since=TODAY) if isinstance(step, Release) and self.random.random() < 0.5 else step

@@ -14,7 +14,7 @@ from ops.lab.sim.client_journal import ClientJournal
 from ops.lab.sim.small_rooms_config import has_no_held_rooms
 from projections.rooms import commands
 from projections.rooms.commands import Answer, CloseTerm, Proposal, Release, Reserve, Result
-from projections.rooms.machine import NAME
+from projections.rooms.events import NAME
 
 OPEN_TERMS = 2
 CLIENTS = 10

@@ -8,8 +8,7 @@ from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.concurrent_requests import RequestToSend
 from nodes.rooms.clients.interrupts import defer_interrupts
 from nodes.rooms.principals import OPERATOR
-from nodes.rooms.wire.messages import RulesRequest
-from nodes.rooms.wire.schema import DatesRequest, PlacementsRequest, ProgramRequest, ReleaseRequest, Res
+from nodes.rooms.wire.messages import DatesRequest, PlacementsRequest, ProgramRequest, ReleaseRequest, Res, RulesRequest
 from ops.errors import UNREACHABLE, OperationError
 from ops.lab.report.load_driver import LoadDriver
 from ops.lab.tour.term import RULES, InventedSection, InventedTerm

@@ -8,7 +8,7 @@ from datetime import date, timedelta
 from importlib import resources
 from typing import Any, Final, NamedTuple
 
-from nodes.rooms.wire.schema import DatesRequest, PlacementsRequest, ProgramRequest
+from nodes.rooms.wire.messages import DatesRequest, PlacementsRequest, ProgramRequest
 from ops.lists.list_options import ListOptions
 from ops.lists.requests import read_list
 from projections.rooms.commands import Amendment, Change

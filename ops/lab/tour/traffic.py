@@ -8,7 +8,7 @@ from typing import Final
 from uuid import uuid4
 
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.wire.schema import ProgramRequest, ReleaseRequest
+from nodes.rooms.wire.messages import ProgramRequest, ReleaseRequest
 from ops.services.server_requests import build_hold_request
 from projections.rooms.commands import Reserve
 from projections.rooms.domain.requirements import Requirements

@@ -39,8 +39,8 @@ from ops.lists.times.date_columns import detect_date_columns
 from ops.lists.times.meeting_rows import RowTimesParser
 from ops.lists.times.row_weeks import RowWeeksParser
 from ops.lists.times.schedule_columns import resolve_ambiguous_columns, without_unusable_dates
-from ops.lists.times.time_parser import TimeParseError
 from ops.lists.times.week_column import detect_calendar_weeks
+from ops.lists.times.weekdays import TimeParseError
 from projections.rooms.domain.meeting_times import (
     Hours,
     Weeks,

@@ -10,7 +10,7 @@ from ops.lists.files.workbook import HEADER_ROWS_MAX
 from ops.lists.files.xlsx_editor import SheetCells, edit_xlsx, values_as_xlsx
 from ops.lists.tables.columns import ColumnVocabulary, cell_at, parse_column_names
 from ops.lists.tables.table_detection import find_known_header, find_title_row, select_tables
-from projections.rooms.planning.preview import ImportedRequest
+from projections.rooms.planning.imported_request import ImportedRequest
 
 TITLES: Final = ("Aulario room", "Aulario note")
 """The same in every language, so that any copy is recognized."""

@@ -9,7 +9,8 @@ from typing import Final, NamedTuple
 
 from ops.lists.times.calendar_names import fold_case, load_all_languages
 from ops.lists.times.date_parser import DateParser
-from ops.lists.times.time_parser import MeetingTimeParser, TimeParseError
+from ops.lists.times.time_parser import MeetingTimeParser
+from ops.lists.times.weekdays import TimeParseError
 from projections.rooms.domain.limits import DATES_MAX
 from projections.rooms.domain.meeting_times import (
     DAYS,

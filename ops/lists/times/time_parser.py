@@ -11,8 +11,7 @@ from typing import Final
 
 from es.name_validation import fold_for_search
 from ops.lists.times.calendar_names import BUILT_IN_DAYS, fold_case
-from ops.lists.times.weekdays import FRIDAY, WeekdayParser, languages_of_titles
-from ops.lists.times.weekdays import TimeParseError as TimeParseError
+from ops.lists.times.weekdays import FRIDAY, TimeParseError, WeekdayParser, languages_of_titles
 from projections.rooms.domain.limits import MEETINGS_MAX
 from projections.rooms.domain.meeting_times import (
     DAYS,

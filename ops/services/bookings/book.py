@@ -7,7 +7,7 @@ from functools import cache
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
-from nodes.rooms.wire.schema import ProgramRequest
+from nodes.rooms.wire.messages import ProgramRequest
 from ops.config.time_zone import today
 from ops.errors import OperationError
 from ops.services.bookings.fields import BookingFields

@@ -19,7 +19,8 @@ from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.instructors import taught_meetings, with_successors
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import CONFIRMED, RequestHistory
+from projections.rooms.history.columns import CONFIRMED
+from projections.rooms.history.store import RequestHistory
 
 _CLOCK: Final = r"\s*\d\d?([:.h]\d\d)?\s*([ap]m)?\s*"
 _TIMES_ONLY: Final = re.compile(rf"{_CLOCK}(-|\N{{EN DASH}}|to){_CLOCK}", re.IGNORECASE)

@@ -26,8 +26,9 @@ from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_rules import ROOM_CLOSED
 from projections.rooms.domain.transaction_ids import request_id_of
+from projections.rooms.events import NAME
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.machine import NAME, RoomsMachine
+from projections.rooms.machine import RoomsMachine
 from projections.rooms.planning.correction_preview import RejectedRequest, preview_change
 from projections.rooms.queries.effects import current_booking, effects_of_event
 

@@ -3,7 +3,7 @@
 from typing import Final
 
 from nodes.rooms import principals
-from nodes.rooms.wire.schema import ProgramRequest
+from nodes.rooms.wire.messages import ProgramRequest
 from ops.config.time_zone import current_moment
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.release import BookingRelease, plan_release
@@ -17,7 +17,8 @@ from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.series import dated_span_of
 from projections.rooms.domain.taken_dates import Substitute
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import CONFIRMED, DENIED, RequestHistory
+from projections.rooms.history.columns import CONFIRMED, DENIED
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.explanations import build_explanation
 from projections.rooms.queries.pending_decisions import denial_replaced_by
 from projections.rooms.queries.shortfalls import Remedy, RemedyKind, shortfall_of, smaller_rooms_for

@@ -8,6 +8,7 @@ from ops.services.bookings.corrections import CorrectionBuilder
 from projections.rooms.commands import Change, PlacementChange
 from projections.rooms.domain.catalog import positions_in
 from projections.rooms.domain.headcount import seats_in, unseated_people
+from projections.rooms.domain.meeting_times import is_weekly
 from projections.rooms.domain.periods import NEVER, Times, union
 from projections.rooms.domain.placement_differences import divide_times, moves_between
 from projections.rooms.domain.placements import (
@@ -22,9 +23,9 @@ from projections.rooms.domain.placements import (
 )
 from projections.rooms.domain.requested_dates import all_day_times
 from projections.rooms.domain.shared_rooms import translate_room_mask
-from projections.rooms.domain.term_calendar import is_weekly, times_within_term
+from projections.rooms.domain.term_calendar import times_within_term
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import TermRoomHistory
+from projections.rooms.history.records import TermRoomHistory
 from projections.rooms.queries.room_uses import overlapping_terms, uses_in_other_terms
 
 

@@ -12,7 +12,7 @@ from ops.services.plans import Actor, CommandPlan, ReadHistory
 from projections.rooms.commands import CorrectPlacements, Release
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import RELEASED
+from projections.rooms.history.columns import RELEASED
 from projections.rooms.queries.effects import current_booking
 
 

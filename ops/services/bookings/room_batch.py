@@ -17,7 +17,7 @@ from nodes.config.today import wall_clock_us
 from nodes.rooms import principals
 from nodes.rooms.client.routing import build_booking
 from nodes.rooms.principals import Principal
-from nodes.rooms.wire.schema import ProgramRequest
+from nodes.rooms.wire.messages import ProgramRequest
 from ops.config.time_zone import current_moment
 from ops.services.bookings.correction_effects import rooms_machine
 from ops.services.bookings.denials import build_remedy_request
@@ -35,7 +35,8 @@ from projections.rooms.domain.periods import ALWAYS, Times, union
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.term_rules import FACULTY_ROLE, OPERATOR_ROLE
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.planning.solver.planner import Section, plan_rooms
+from projections.rooms.planning.solver.plan_types import Section
+from projections.rooms.planning.solver.planner import plan_rooms
 from projections.rooms.planning.trial.dry_run import NO_CORRECTION, DryRun
 from projections.rooms.planning.trial.taken_dates import seek_substitutes
 from projections.rooms.queries.availability import Availability

@@ -6,7 +6,7 @@ from enum import StrEnum
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.principals import principal
-from nodes.rooms.wire.schema import UNKNOWN, RegistrarAnswer, Res
+from nodes.rooms.wire.messages import UNKNOWN, RegistrarAnswer, Res
 from ops.cluster.grants.model import GrantRefused
 from ops.errors import OperationError
 from ops.services.bookings.room_batch import RoomBatch

@@ -8,8 +8,8 @@ from es.name_validation import find_name_error
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.principals import Principal
-from nodes.rooms.wire.schema import UNKNOWN as UNKNOWN_STATUS
-from nodes.rooms.wire.schema import PlacementsRequest, RegistrarAnswer, Res
+from nodes.rooms.wire.messages import UNKNOWN as UNKNOWN_STATUS
+from nodes.rooms.wire.messages import PlacementsRequest, RegistrarAnswer, Res
 from ops.errors import ErrorKind
 from ops.services.errors import InvalidInput
 from ops.services.plans import Actor
@@ -17,7 +17,7 @@ from ops.text.reasons import OTHER_ROOM
 from projections.rooms import commands
 from projections.rooms.commands import Answer, Change, Reserve
 from projections.rooms.domain.catalog import LAB, Room
-from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.requirements import NO_SUCH_ROOM, Requirements
 from projections.rooms.domain.term_calendar import requested_times
 from projections.rooms.domain.term_rules import find_break
 from projections.rooms.history.booking import Booking
@@ -119,7 +119,7 @@ def plan_answer(
 def _check_other_room(history: RequestHistory, booking: Booking, role: Principal, room: str) -> None:
     catalog = booking.term.catalog
     if room not in (current_room.id for current_room in catalog.current_rooms):
-        raise InvalidAnswer(commands.NO_SUCH_ROOM, f"the term has no room {room}; see `aulario room list`")
+        raise InvalidAnswer(NO_SUCH_ROOM, f"the term has no room {room}; see `aulario room list`")
     position = catalog.ids.index(room)
     is_wrong_kind = catalog.rooms[position].kind == LAB and not booking.parameters.labs
     if is_wrong_kind or not rooms_suitable_for(catalog, booking.requirements) >> position & 1:

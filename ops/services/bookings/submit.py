@@ -2,8 +2,8 @@
 
 from typing import Final
 
+from nodes.rooms.wire.messages import ProgramRequest, Res
 from nodes.rooms.wire.older_releases import ignored_fields
-from nodes.rooms.wire.schema import ProgramRequest, Res
 from projections.rooms.commands import Proposal, Reserve
 from projections.rooms.domain.requirements import ANY, Requirements
 

@@ -18,7 +18,8 @@ from projections.rooms.domain.placements import Move, meeting_periods, whole_mee
 from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import CONFIRMED, RequestHistory
+from projections.rooms.history.columns import CONFIRMED
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.policies.best_fit import available_rooms
 from projections.rooms.queries.availability import Availability
 from projections.rooms.queries.overview import Overview

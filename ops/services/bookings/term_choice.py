@@ -9,7 +9,7 @@ from nodes.config.cluster import ClusterConfig
 from nodes.rooms.configured_machine import configured_calendars
 from ops.config.time_zone import today
 from ops.lists.times import single_date
-from ops.lists.times.time_parser import TimeParseError
+from ops.lists.times.weekdays import TimeParseError
 from ops.services.bookings.fields import BookingFields
 from ops.services.days import DayRange
 from ops.services.errors import InvalidInput

@@ -22,7 +22,8 @@ from projections.rooms.domain.requirements import DatedSpan, dated_span_text, pa
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
 lazy from ops.lists.times import single_date
 lazy from ops.lists.times.single_date import has_dated_meetings
-lazy from ops.lists.times.time_parser import MeetingTimeParser, TimeParseError
+lazy from ops.lists.times.time_parser import MeetingTimeParser
+lazy from ops.lists.times.weekdays import TimeParseError
 
 
 def parse_weeks(text: str | None) -> Weeks | None:

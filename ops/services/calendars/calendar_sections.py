@@ -11,7 +11,9 @@ from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import CONFIRMED, RequestHistory, TermRoomHistory
+from projections.rooms.history.columns import CONFIRMED
+from projections.rooms.history.records import TermRoomHistory
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.personal_bookings import personal_bookings, scheduled_among
 from projections.rooms.queries.timetable import program_names
 

@@ -2,8 +2,7 @@
 
 from typing import Any, Final
 
-from nodes.rooms.wire.messages import NOT_RETRIED, ProgramRequest, RegistrarAnswer, Res
-from nodes.rooms.wire.schema import UNKNOWN
+from nodes.rooms.wire.messages import NOT_RETRIED, UNKNOWN, ProgramRequest, RegistrarAnswer, Res
 from ops.config.time_zone import local_datetime, today
 from ops.errors import REFUSED, UNREACHABLE, OperationError
 from ops.services.bookings import change, release

@@ -14,7 +14,8 @@ from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.instructors import instructors_of
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import RELEASED, RequestHistory
+from projections.rooms.history.columns import RELEASED
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import Allocation
 from projections.rooms.queries.visibility import UNRESTRICTED, Reader
 

@@ -14,7 +14,8 @@ from projections.rooms.commands import CorrectPlacements
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.term_calendar import times_within_term
-from projections.rooms.history.store import RequestHistory, TermRoomHistory
+from projections.rooms.history.records import TermRoomHistory
+from projections.rooms.history.store import RequestHistory
 
 
 class ExistingClosure(NamedTuple):

@@ -7,8 +7,8 @@ from uuid import uuid4
 from es.replication.fold import Fold
 from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.principals import Principal
+from nodes.rooms.wire.messages import CorrectRequest, PlacementsRequest
 from nodes.rooms.wire.request_types import REQUEST_TYPES
-from nodes.rooms.wire.schema import CorrectRequest, PlacementsRequest
 from ops.services.bookings.correction_effects import (
     DryRunResult,
     apply_command,

@@ -12,10 +12,10 @@ from es.log.lmdb_log import DATA_FILE
 from nodes.config.cluster import CHAT, ClusterConfig
 from nodes.rooms.import_status.file import list_import_status_files
 from ops.cluster.grants.files import GrantFiles
-from ops.cluster.grants.model import FEED
 from ops.cluster.sign_in_codes import web_directory
 from ops.config.directory import log_directory, running_config_path
 from ops.services.erasure.mentions import ERASED_TEXT, MentionIndex, redact_phrases
+from projections.rooms.directory.grants import FEED
 from projections.rooms.domain.accounts import account_of
 
 

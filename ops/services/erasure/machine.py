@@ -26,7 +26,7 @@ from nodes.keys.signing_keys import SigningKeys
 from nodes.replication.signed_checkpoints import files as checkpoint_files
 from nodes.replication.signed_checkpoints.files import HEADS_BYTES_MAX, HEADS_DIRECTORY, HISTORY_FILE
 from nodes.replication.snapshots import files as snapshot_files
-from ops.cluster.status_polling import fetch_status
+from nodes.replication.status_client import fetch_status
 from ops.config.directory import config_path, run_directory
 from ops.errors import REFUSED, UNREACHABLE, OperationError
 from ops.log.checkpoint_evidence import collect_checkpoint_evidence

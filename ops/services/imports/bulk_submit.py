@@ -15,12 +15,23 @@ from nodes.rooms import principals
 from nodes.rooms.client.request_lists import request_list
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.auth_monitor import NOT_REACHED
-from nodes.rooms.clients.operator_client import RegistrarRequest, correction_request
+from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.clients.program_client import NOT_LET_IN
 from nodes.rooms.principals import Principal
-from nodes.rooms.wire.messages import NOT_RETRIED, DirectoryRequest, Receipt, TermChangeReply
+from nodes.rooms.wire.messages import (
+    NOT_RETRIED,
+    UNKNOWN,
+    DirectoryRequest,
+    ProgramRequest,
+    Receipt,
+    RegistrarAnswer,
+    RegistrarRequest,
+    ReinstateRequest,
+    ReleaseRequest,
+    Res,
+    TermChangeReply,
+)
 from nodes.rooms.wire.older_releases import ignored_fields
-from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, RegistrarAnswer, ReinstateRequest, ReleaseRequest, Res
 from ops.errors import REFUSED, UNREACHABLE, OperationError
 from ops.services.bookings.submit import PAST_CHANGED, ignored_requirements_warning, were_hours_ignored
 from ops.services.imports.continuation import export_digest, import_digest
@@ -34,13 +45,9 @@ from projections.rooms.directory.commands import INVALID_GRANT, SUPERSEDED
 from projections.rooms.directory.events import ImportAnswersSaved, ImportStarted
 from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 from projections.rooms.domain.attribution import Attribution
-from projections.rooms.planning.preview import (
-    ImportedRequest,
-    ImportOptions,
-    ListPreview,
-    PreviewMove,
-)
-from projections.rooms.planning.preview_results import PreviewRow, ReplacementStep
+from projections.rooms.planning.import_options import ImportOptions
+from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.preview_results import ListPreview, PreviewMove, PreviewRow, ReplacementStep
 from projections.rooms.planning.term_bookings import SupersededAllocation
 from projections.rooms.planning.trial.dry_run import NO_CORRECTION, requirements_to_send
 

@@ -11,10 +11,11 @@ from nodes.config import today
 from nodes.config.cluster import ClusterConfig
 from ops.config.time_zone import current_moment
 from ops.lists.courses.sections import SkippedRow
-from ops.lists.requests import RequestImport
+from ops.lists.request_import import RequestImport
 from projections.rooms.domain.ended_meetings import with_altered_past
 from projections.rooms.domain.name_matching import name_key
-from projections.rooms.machine import NAME, RoomsMachine
+from projections.rooms.events import NAME
+from projections.rooms.machine import RoomsMachine
 from projections.rooms.planning.import_options import ImportOptions, ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.preview import ImportPreview

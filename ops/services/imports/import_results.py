@@ -7,9 +7,9 @@ from functools import cached_property
 from typing import Final, NamedTuple
 
 from nodes.rooms.wire import result_message
-from nodes.rooms.wire.schema import Res
+from nodes.rooms.wire.messages import Res
 from ops.lists.courses.sections import SkippedRow
-from ops.lists.requests import CrossListing, RequestImport
+from ops.lists.request_import import CrossListing, RequestImport
 from ops.services.imports.bulk_submit import BulkSubmission, current_rooms
 from ops.services.imports.import_preview import unreadable_row_section
 from ops.text.diagnostics import diagnostics_in_words
@@ -26,7 +26,7 @@ from projections.rooms.domain.requirements import ANY, dated_span_text
 from projections.rooms.domain.series import dated_span_of
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.planning.imported_request import ImportedRequest
-from projections.rooms.planning.matching.list_comparison import Conflict
+from projections.rooms.planning.matching.comparison_results import Conflict
 from projections.rooms.planning.matching.row_changes import DATES, DETAILS
 from projections.rooms.planning.preview_results import ListPreview, PreviewRow, UnlistedMember, UnpairedBooking
 

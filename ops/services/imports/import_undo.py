@@ -8,13 +8,14 @@ from uuid import uuid4
 
 from es.replication.fold import Fold
 from nodes.config import today
-from nodes.rooms.clients.operator_client import RegistrarRequest, correction_request
-from nodes.rooms.wire.schema import ReinstateRequest, ReleaseRequest, Res
+from nodes.rooms.clients.operator_client import correction_request
+from nodes.rooms.wire.messages import RegistrarRequest, ReinstateRequest, ReleaseRequest, Res
 from ops.text.reasons import IMPORT_UNDONE, ROW_MISSING
 from projections.rooms.commands import NOT_FREE, OVERTAKEN, RELEASED, CorrectPlacements, Reinstate, Release, Result
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.periods import Times
-from projections.rooms.machine import NAME, RoomsMachine
+from projections.rooms.events import NAME
+from projections.rooms.machine import RoomsMachine
 from projections.rooms.planning.trial.dry_run import DryRun
 from projections.rooms.queries.import_changes import ImportChange, ImportChanges, Obstacle, UndoAction
 

@@ -13,7 +13,7 @@ from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.client.sender import Sender
 from ops.errors import OperationError
-from ops.lists.requests import RequestImport
+from ops.lists.request_import import RequestImport
 from ops.services.bookings.new_requests import default_start_date
 from ops.services.imports.booked_dates import read_booked_dates
 from ops.services.imports.bulk_submit import BulkSubmission
@@ -42,8 +42,9 @@ from projections.rooms.commands import LIMIT_REACHED, RULE_VIOLATION, TERM_CLOSE
 from projections.rooms.decisions.quotas import program_quota_refusal
 from projections.rooms.domain.limits import Quotas
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.planning.import_options import ListContext
-from projections.rooms.planning.preview import ImportedRequest, ImportOptions, ListPreview, PreviewRow
+from projections.rooms.planning.import_options import ImportOptions, ListContext
+from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.preview_results import ListPreview, PreviewRow
 
 _TERM_REFUSALS: Final = (UNKNOWN_TERM, TERM_CLOSED, RULE_VIOLATION)
 

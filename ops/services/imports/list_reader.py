@@ -9,9 +9,10 @@ from typing import NamedTuple
 from nodes.config.cluster import ClusterConfig
 from ops.lists.answers.meanings import Answers
 from ops.lists.files.tables import DecodedFile, read_candidate_tables
-from ops.lists.list_options import ListOptions
+from ops.lists.list_options import ListOptions, TermDetails
+from ops.lists.request_import import RequestImport
 from ops.lists.request_rows import SECTIONS
-from ops.lists.requests import RequestImport, TermDetails, read_list
+from ops.lists.requests import read_list
 from ops.lists.tables.table_detection import select_tables
 from ops.lists.times.week_numbering import WeekNumbering
 from ops.services.imports.log_access import ImportLog

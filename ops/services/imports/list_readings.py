@@ -14,7 +14,7 @@ from typing import NamedTuple, TypeAlias
 from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.files.tables import DecodedFile, SourceRow
 from ops.lists.list_options import ANY_FACULTY
-from ops.lists.requests import RequestImport
+from ops.lists.request_import import RequestImport
 from ops.services.imports.list_reader import ReadOptions
 from ops.services.imports.row_matching import Agreement, BookedRow, TermRequests
 from projections.rooms.domain.name_matching import name_key

@@ -18,7 +18,7 @@ from ops.lists.export_tables import ALLOCATION_TITLES, TIMETABLE_TITLES
 from ops.lists.files.diagnostics import Diagnostic
 from ops.lists.files.tables import Row, SourceRow, Table
 from ops.lists.files.workbook import HEADER_ROWS_MAX
-from ops.lists.requests import ImportedRequest, RequestImport
+from ops.lists.request_import import RequestImport
 from ops.lists.tables.columns import cell_at
 from ops.services.export_rows import COLUMNS, HEADS
 from ops.services.timetable import APPENDED_COLUMNS, timetable_row
@@ -26,7 +26,9 @@ from ops.text.output_formats import value_to_text
 from ops.text.placements import schedule_in_words
 from ops.text.translations import LANGUAGES, get_translations
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import CONFIRMED, RequestHistory
+from projections.rooms.history.columns import CONFIRMED
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.queries.allocations import Allocation, AllocationHistory
 from projections.rooms.queries.request_schedules import schedule_of_booking

@@ -3,13 +3,14 @@
 from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple
 
-from nodes.rooms.wire.schema import Res
+from nodes.rooms.wire.messages import Res
 from ops.text.translations import Translations
 from projections.rooms.commands import ACCEPTED, DENIED, Result
 from projections.rooms.domain.taken_dates import Substitute, without_meetings_elsewhere
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.planning.preview import ImportedRequest, ImportOptions
+from projections.rooms.planning.import_options import ImportOptions
+from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.policies.base import PLANNED
 from projections.rooms.policies.planned import planned_room
 

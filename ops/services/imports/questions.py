@@ -21,7 +21,8 @@ from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.domain.questions import KEEP_MINE, USE_LIST, Question, with_question
 from projections.rooms.domain.requested_dates import times_by_enrollment
 from projections.rooms.history.booking import Booking, BookingStep
-from projections.rooms.history.store import CONFIRMED, RequestHistory
+from projections.rooms.history.columns import CONFIRMED
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.matching.answers import field_digest
 from projections.rooms.planning.matching.comparison_results import Conflict
 from projections.rooms.planning.matching.raised_enrollments import EnrollmentMerge, merge_enrollments

@@ -6,22 +6,23 @@ The servers' own state forgets a closed term, and cannot be rebuilt without the 
 from collections.abc import Iterator
 from typing import Final
 
+from projections.rooms.domain.meeting_times import is_weekly
 from projections.rooms.domain.periods import Times
-from projections.rooms.domain.term_calendar import is_weekly
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.history import store
 from projections.rooms.history.booking import Booking
+from projections.rooms.history.columns import CONFIRMED, DENIED, EXPIRED, HELD, REJECTED, RELEASED
 from projections.rooms.state import outcomes
 from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.term import SplitAllocation, Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel
 
 _ENDINGS: Final = {
-    store.CONFIRMED: outcomes.CONFIRMED,
-    store.RELEASED: outcomes.CONFIRMED,
-    store.DENIED: outcomes.DENIED,
-    store.REJECTED: outcomes.REJECTED,
-    store.EXPIRED: outcomes.EXPIRED,
+    CONFIRMED: outcomes.CONFIRMED,
+    RELEASED: outcomes.CONFIRMED,
+    DENIED: outcomes.DENIED,
+    REJECTED: outcomes.REJECTED,
+    EXPIRED: outcomes.EXPIRED,
 }
 
 
@@ -53,7 +54,7 @@ class RecordedState(WriteModel):
         return iter(self._outcomes.items())
 
     def _add_booking(self, booking: Booking) -> None:
-        if booking.state == store.HELD or booking.owner:
+        if booking.state == HELD or booking.owner:
             return
         key = booking.faculty_id, request_id_of(booking.transaction_id)
         parameters = booking.parameters
@@ -73,7 +74,7 @@ class RecordedState(WriteModel):
             classrooms=classrooms,
             labs=labs,
             mobile=mobile,
-            released_seq=booking.ended_seq if booking.state == store.RELEASED else 0,
+            released_seq=booking.ended_seq if booking.state == RELEASED else 0,
             fit=booking.requirements,
             now=booking.rooms if is_corrected else None,
         )
@@ -81,7 +82,7 @@ class RecordedState(WriteModel):
             self.term.requested[key] = booking.at(0).requirements
         if past := booking.past_placements:
             self.term.past[key] = SplitAllocation(past, is_weekly(booking.hours))
-        if is_corrected and booking.state == store.CONFIRMED:
+        if is_corrected and booking.state == CONFIRMED:
             all_times = Times.of(booking.hours)
             if partial := tuple(placement for placement in booking.placements if placement.times != all_times):
                 self.term.split[key] = SplitAllocation(partial, is_weekly(booking.hours))

@@ -16,7 +16,8 @@ from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import CONFIRMED, DENIED, RELEASED, RequestHistory
+from projections.rooms.history.columns import CONFIRMED, DENIED, RELEASED
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.row_dates import is_short_event
 

@@ -7,7 +7,7 @@ from enum import IntEnum
 from functools import cached_property
 from typing import NamedTuple, TypeAlias
 
-from ops.lists.requests import RequestImport
+from ops.lists.request_import import RequestImport
 from ops.services.imports.import_preview import unreadable_row_sections
 from ops.services.imports.list_reader import ListReader
 from ops.services.imports.recorded_state import RecordedState
@@ -25,7 +25,8 @@ from projections.rooms.planning.borrowed_meetings import find_borrowed_times
 from projections.rooms.planning.import_ids import derive_next_id
 from projections.rooms.planning.import_options import ImportOptions, ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
-from projections.rooms.planning.matching.list_comparison import Conflict, ListComparison, RowComparison
+from projections.rooms.planning.matching.comparison_results import Conflict, RowComparison
+from projections.rooms.planning.matching.list_comparison import ListComparison
 from projections.rooms.planning.matching.row_changes import TIMES
 from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.term_bookings import TermBooking

@@ -15,7 +15,7 @@ from ops.lists.courses.named_rooms import RoomFinder
 from ops.lists.faculty_lookup import FacultyResolver
 from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.files.tables import read_candidate_tables
-from ops.lists.requests import RequestImport
+from ops.lists.request_import import RequestImport
 from ops.lists.times.week_numbering import WeekNumbering, parse_week_numbering
 from ops.services.bookings.submit import FOR_WHOLE_WEEK
 from ops.services.client_calls.arguments import invalid_argument, require_faculty
@@ -38,7 +38,8 @@ from ops.text.import_plans import unrelated_list_warning
 from ops.text.translations import get_translations
 from projections.rooms.commands import ACCEPTED, ACK_TIMEOUT, DENIED, LIMIT_REACHED, TERM_CLOSED, UNAVAILABLE
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.planning.preview import ImportOptions, ListPreview
+from projections.rooms.planning.import_options import ImportOptions
+from projections.rooms.planning.preview_results import ListPreview
 
 
 class SectionsToImport(NamedTuple):

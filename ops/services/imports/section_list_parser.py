@@ -20,11 +20,11 @@ from ops.lists.faculty_lookup import FacultyResolver
 from ops.lists.files.diagnostics import WARNINGS, Diagnostic, Diagnostics, InvalidImportFile
 from ops.lists.files.tables import DecodedFile, Row, Table
 from ops.lists.files.workbook import ROWS_MAX
-from ops.lists.list_options import ListOptions
+from ops.lists.list_options import ListOptions, TermDetails
 from ops.lists.recent_characters import has_recent_characters
-from ops.lists.request_import import with_first_preference, with_named_room
+from ops.lists.request_import import RequestImport, with_first_preference, with_named_room
 from ops.lists.request_rows import CROSS_LISTING, DATES, INSTRUCTOR
-from ops.lists.requests import RequestImport, TermDetails, read_list
+from ops.lists.requests import read_list
 from ops.lists.stored_names import drop_characters, find_added_characters
 from ops.lists.tables.cells import is_placeholder
 from ops.lists.times.time_parser import mentions_time

@@ -9,7 +9,7 @@ import msgspec
 from msgspec import Meta
 
 from nodes.rooms.wire import messages
-from nodes.rooms.wire.schema import Res
+from nodes.rooms.wire.messages import Res
 from ops.services.imports.bulk_submit import BulkSubmission
 from ops.services.imports.import_results import ImportReport, RowKind
 from ops.services.imports.section_list_parser import ParsedList, Section
@@ -24,8 +24,7 @@ from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import week_numbering_calendar
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.planning.preview import ListPreview
-from projections.rooms.planning.preview_results import UnpairedBooking
+from projections.rooms.planning.preview_results import ListPreview, UnpairedBooking
 
 _Status = Literal["ACCEPTED", "DENIED", "CANCELED", "INVALID", "UNCLEAR"]
 

@@ -11,7 +11,7 @@ from nodes.config.cluster import ClusterConfig
 from nodes.rooms.import_status.file import RunningImport, read_import_statuses
 from nodes.rooms.import_status.model import ImportOutcome, ImportStatus
 from ops.errors import REFUSED, USAGE, classify_error
-from ops.lists.requests import RequestImport
+from ops.lists.request_import import RequestImport
 from ops.services.errors import Forbidden
 from ops.services.imports.errors import ReleaseLimitReached
 from ops.services.imports.list_import import ListImport, find_file_error

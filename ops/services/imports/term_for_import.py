@@ -8,8 +8,7 @@ from typing import Final
 from es.replication.events import EpochStarted, InSyncChanged
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.configured_machine import configured_calendars
-from nodes.rooms.wire.messages import Receipt
-from nodes.rooms.wire.schema import ProgramRequest
+from nodes.rooms.wire.messages import ProgramRequest, Receipt
 from ops.config.catalog_file import configured_catalog
 from ops.config.time_zone import configured_zone, current_moment
 from ops.lists.list_options import BookedPart, ListedBooking, TermDetails
@@ -29,7 +28,8 @@ from projections.rooms.domain.series import occurrence_of
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.events import OVER_CAPACITY
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import CONFIRMED, DENIED, RELEASED, RequestHistory
+from projections.rooms.history.columns import CONFIRMED, DENIED, RELEASED
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.matching.row_instructors import RowInstructors
 from projections.rooms.planning.preview_results import ListPreview
 from projections.rooms.planning.row_dates import is_short_event

@@ -7,8 +7,7 @@ from uuid import uuid4
 
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.principals import Principal, principal
-from nodes.rooms.wire.messages import DirectoryRequest, Receipt, RegistrarAnswer, Res
-from nodes.rooms.wire.schema import UNKNOWN
+from nodes.rooms.wire.messages import UNKNOWN, DirectoryRequest, Receipt, RegistrarAnswer, Res
 from ops.cluster.grants.model import GrantRefused
 from ops.config.time_zone import current_moment
 from ops.errors import REFUSED, UNREACHABLE

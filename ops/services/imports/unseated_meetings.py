@@ -10,7 +10,8 @@ from collections.abc import Collection, Mapping
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
 from projections.rooms.domain.placements import times_in_room
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import CONFIRMED, RequestHistory
+from projections.rooms.history.columns import CONFIRMED
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.term_bookings import MeetingsByBooking, RoomSources
 from projections.rooms.planning.trial.seating import meetings_to_seat
 

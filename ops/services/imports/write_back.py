@@ -7,8 +7,8 @@ from typing import Final, NamedTuple
 
 from ops.lists.files.diagnostics import Diagnostic
 from ops.lists.files.tables import SourceRow, read_candidate_tables
+from ops.lists.request_import import RequestImport
 from ops.lists.request_rows import REQUEST_COLUMNS, SECTIONS
-from ops.lists.requests import RequestImport
 from ops.lists.tables.columns import format_columns_option
 from ops.lists.tables.result_columns import ROOM_SEPARATOR, FileCopy, with_result_columns
 from ops.services.imports.booked_week_numbers import find_booked_week_numbers
@@ -26,7 +26,7 @@ from projections.rooms.domain.meeting_times import has_weeks_per_meeting, meetin
 from projections.rooms.domain.placements import times_by_overlap_count
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.term_calendar import InvalidDates
-from projections.rooms.history.store import DENIED, RELEASED
+from projections.rooms.history.columns import DENIED, RELEASED
 from projections.rooms.policies.best_fit import rooms_suitable_for
 from projections.rooms.queries.placements import PlacedSection
 

@@ -3,7 +3,7 @@
 from typing import NamedTuple
 from uuid import uuid4
 
-from nodes.rooms.wire.schema import DatesRequest
+from nodes.rooms.wire.messages import DatesRequest
 from ops.services.plans import Actor, CommandPlan
 from projections.rooms.commands import SetTermDates
 

@@ -8,7 +8,8 @@ from projections.rooms.domain.effects import BookingEffect, BookingState
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import CONFIRMED, RequestHistory
+from projections.rooms.history.columns import CONFIRMED
+from projections.rooms.history.store import RequestHistory
 
 
 @dataclass

@@ -6,7 +6,7 @@ from uuid import uuid4
 
 from es.errors import LogError
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.wire.schema import CloseRequest
+from nodes.rooms.wire.messages import CloseRequest
 from ops.errors import REFUSED, OperationError
 from ops.services.errors import InvalidInput
 from ops.services.plans import Actor, CommandPlan, Note, ReadHistory
@@ -18,7 +18,8 @@ from projections.rooms.decisions.term_admission import similar_term_reason
 from projections.rooms.directory.events import CurrentTermChosen
 from projections.rooms.domain.name_matching import find_similar_term
 from projections.rooms.domain.years import first_day_in_name
-from projections.rooms.history.store import CONFIRMED, RequestHistory
+from projections.rooms.history.columns import CONFIRMED
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.years import is_year, open_years
 

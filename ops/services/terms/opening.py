@@ -5,19 +5,20 @@ from typing import NamedTuple
 from uuid import uuid4
 
 from es.name_validation import find_name_error
-from nodes.rooms.wire.schema import OpenRequest
+from nodes.rooms.wire.messages import OpenRequest
 from ops.config.time_zone import today
 from ops.services.errors import InvalidInput
 from ops.services.plans import Actor, CommandPlan
 from ops.text.translations import Translations
-from projections.rooms.decisions.open_term import SAMPLES_REPLACED
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.headcount import unseated_people
 from projections.rooms.domain.name_matching import find_similar_term
 from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.years import first_day_in_name
-from projections.rooms.history.store import RELEASED, RequestHistory
+from projections.rooms.events import SAMPLES_REPLACED
+from projections.rooms.history.columns import RELEASED
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.policies.best_fit import rooms_suitable_for
 from projections.rooms.queries.catalog_preview import CatalogPreview, preview_catalog, requests_losing_rooms
 from projections.rooms.queries.event_log import EventLogReader

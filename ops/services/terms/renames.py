@@ -7,7 +7,7 @@ from typing import NamedTuple
 from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.configured_machine import configured_calendars
-from nodes.rooms.wire.schema import OpenRequest
+from nodes.rooms.wire.messages import OpenRequest
 from ops.services.bookings.correction_effects import apply_command
 from ops.services.plans import CommandPlan
 from ops.services.terms.name_conflicts import TwoRoomNames, added_conflicts, term_in_words

@@ -7,7 +7,8 @@ from typing import Final
 from ops.text.translations import Translations
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.periods import Times
-from projections.rooms.history.store import CONFIRMED, HELD, RequestHistory
+from projections.rooms.history.columns import CONFIRMED, HELD
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.years import is_year, open_years
 
 _NAMED_MAX: Final = 5

@@ -8,8 +8,7 @@ from uuid import uuid4
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.configured_machine import configured_calendars
-from nodes.rooms.wire.messages import RulesRequest
-from nodes.rooms.wire.schema import DatesRequest, OpenRequest
+from nodes.rooms.wire.messages import DatesRequest, OpenRequest, RulesRequest
 from ops.errors import REFUSED
 from ops.services.errors import InvalidInput
 from ops.services.plans import Actor, CommandPlan

@@ -6,7 +6,7 @@ from typing import Final
 from starlette.concurrency import run_in_threadpool
 
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.wire.schema import Res
+from nodes.rooms.wire.messages import Res
 from ops.cluster.grants.model import GrantRefused
 from ops.services.bookings.room_requests import AnswerResult, PlannedAnswer, send_answers
 from ops.web.actions.commands import sender_for_user

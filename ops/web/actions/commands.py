@@ -12,15 +12,17 @@ from starlette.exceptions import HTTPException
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
+from nodes.rooms.client.call import ServerAnswer
 from nodes.rooms.client.routing import SenderIdentity
 from nodes.rooms.client.sender import Sender
-from nodes.rooms.clients.operator_client import RegistrarRequest, Request, ServerAnswer
+from nodes.rooms.clients.operator_client import Request
 from nodes.rooms.principals import Principal
-from nodes.rooms.wire.schema import (
+from nodes.rooms.wire.messages import (
     CorrectRequest,
     PlacementsRequest,
     ProgramRequest,
     RegistrarAnswer,
+    RegistrarRequest,
     ReleaseRequest,
     Res,
 )
@@ -31,10 +33,10 @@ from ops.web.live.log_follower import LocalServerStopped, LogFollower
 from ops.web.views.room_map import RoomCell
 from projections.rooms.commands import INVALID, Answer, CorrectPlacements, Proposal, Reserve
 from projections.rooms.decisions.read_position import overtaking_seq
-from projections.rooms.decisions.requested_changes import PLACEMENT_CHANGES_MAX
 from projections.rooms.directory.commands import INVALID_GRANT
+from projections.rooms.domain.limits import PLACEMENT_CHANGES_MAX
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import CONFIRMED, HELD
+from projections.rooms.history.columns import CONFIRMED, HELD
 from projections.rooms.queries.placements import RoomClosure
 from projections.rooms.queries.room_status import CLOSED, FREE, SHARED, TAKEN
 

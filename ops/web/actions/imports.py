@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 from starlette.concurrency import run_in_threadpool
 
 from ops.errors import OperationError
-from ops.lists.requests import RequestImport
+from ops.lists.request_import import RequestImport
 from ops.lists.tables.columns import ROOM
 from ops.services.imports.bulk_submit import BulkSubmission
 from ops.services.imports.import_preview import PlanningProgress
@@ -20,8 +20,8 @@ from ops.web.actions.import_archive import FileStore, ImportFile
 from ops.web.actions.new_faculties import UnknownFaculties
 from ops.web.actions.uploads import FileReview
 from ops.web.authentication import SignedInUser
-from projections.rooms.planning.preview import ImportOptions, ListPreview, PreviewRow
-from projections.rooms.planning.preview_results import RowQuestion
+from projections.rooms.planning.import_options import ImportOptions
+from projections.rooms.planning.preview_results import ListPreview, PreviewRow, RowQuestion
 
 PREVIEWS_MAX: Final = 8
 """The number of previews that are computed at the same time, each in its own process."""

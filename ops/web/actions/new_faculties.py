@@ -6,9 +6,8 @@ from uuid import uuid4
 from starlette.requests import Request
 
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.wire.messages import DirectoryRequest
-from nodes.rooms.wire.schema import Res
-from ops.lists.requests import RequestImport
+from nodes.rooms.wire.messages import DirectoryRequest, Res
+from ops.lists.request_import import RequestImport
 from ops.services.imports.new_faculties import plan_new_faculties
 from ops.web.actions.commands import CommandSender
 from ops.web.actions.page_action import PageAction

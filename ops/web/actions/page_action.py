@@ -6,9 +6,8 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 
 from nodes.rooms import principals
-from nodes.rooms.clients.operator_client import RegistrarRequest
 from nodes.rooms.principals import Principal
-from nodes.rooms.wire.schema import ProgramRequest, RegistrarAnswer, Res
+from nodes.rooms.wire.messages import ProgramRequest, RegistrarAnswer, RegistrarRequest, Res
 from ops.web.actions.commands import CommandSender
 from ops.web.authentication import UserSessions
 from ops.web.sessions import signed_in_user

@@ -7,7 +7,8 @@ from ops.services.bookings.undo import role_for_undo
 from ops.services.errors import Forbidden
 from ops.web.authentication import SignedInUser
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import DENIED, RequestHistory
+from projections.rooms.history.columns import DENIED
+from projections.rooms.history.store import RequestHistory
 
 
 def is_operator_or_auditor(person: SignedInUser) -> bool:

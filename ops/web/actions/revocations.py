@@ -2,9 +2,9 @@
 
 from collections.abc import Sequence
 
-from ops.cluster.grants.model import LINK, TOKEN, AccessGrant
+from ops.cluster.grants.model import AccessGrant
 from ops.web.authentication import SignedInUser, UserSessions
-from projections.rooms.directory.grants import PERSON
+from projections.rooms.directory.grants import LINK, PERSON, TOKEN
 
 
 def revoke_grants(people: UserSessions, person: SignedInUser, grants: Sequence[AccessGrant]) -> bool:

@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 from starlette.requests import Request
 
-from nodes.rooms.wire.schema import Res
+from nodes.rooms.wire.messages import Res
 from ops.services.terms.between_terms import YearSteps
 from ops.web.actions.commands import CommandSender
 from ops.web.actions.page_action import PageAction

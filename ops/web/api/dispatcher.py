@@ -13,8 +13,8 @@ from starlette.requests import ClientDisconnect, Request
 from starlette.responses import Response, StreamingResponse
 from starlette.types import Receive, Scope, Send
 
-from nodes.keys.public_keys import KeysError
-from ops.cluster.grants.model import TOKEN, GrantRefused, hash_secret
+from nodes.keys.key_file import KeysError
+from ops.cluster.grants.model import GrantRefused, hash_secret
 from ops.services.errors import Forbidden, InvalidInput
 from ops.services.json_types import Input
 from ops.web.api.endpoints import Endpoint
@@ -31,6 +31,7 @@ from ops.web.api.validation import parse_body, parse_parameters
 from ops.web.conditional_requests import matches_etag, revalidation_headers
 from ops.web.live.log_follower import LocalServerStopped
 from ops.web.security_middleware import API_PATH, BODY_BYTES_MAX
+from projections.rooms.directory.grants import TOKEN
 
 BODY_WITHIN_S: Final = 120
 _CACHED_PATHS: Final = 32

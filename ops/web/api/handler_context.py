@@ -11,7 +11,7 @@ from nodes.config.cluster import ClusterConfig
 from nodes.config.web_interfaces import spans_machines
 from nodes.keys.principals import Principal
 from nodes.rooms.principals import VISITOR
-from ops.cluster.grants.model import TOKEN, AccessGrant
+from ops.cluster.grants.model import AccessGrant
 from ops.config.catalog_file import configured_catalog
 from ops.web.actions.commands import CommandSender
 from ops.web.api.problems import forbidden_error, not_found_error, unauthorized_error, unavailable_error
@@ -20,6 +20,7 @@ from ops.web.forked_workers import ForkedWorkerPool
 from ops.web.live.grant_log import FollowedGrantLog
 from ops.web.live.log_follower import LogFollower
 from ops.web.views.room_map import RoomMapBuilder
+from projections.rooms.directory.grants import TOKEN
 
 STALE_S: Final = 30
 """Refuse calls if no log could be read for this long. Unlike a page, a response cannot show that it is outdated."""

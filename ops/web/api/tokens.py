@@ -7,10 +7,11 @@ from typing import Final, NamedTuple
 
 from nodes.keys.principals import Principal
 from nodes.rooms.principals import REQUESTER, VISITOR
-from ops.cluster.grants.model import TOKEN, AccessGrant, hash_secret, now_us
+from ops.cluster.grants.model import AccessGrant, hash_secret, now_us
 from ops.web.actions.account_names import is_account_name
 from ops.web.authentication import SignedInUser, UserSessions
 from projections.rooms.directory.format_levels import SETTINGS_LEVEL
+from projections.rooms.directory.grants import TOKEN
 from projections.rooms.directory.state import Directory
 
 READ_ONLY: Final = Principal("auditor", "local")

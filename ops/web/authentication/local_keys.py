@@ -5,7 +5,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 
 from nodes.config.cluster import CURVE, ClusterConfig
-from nodes.keys.public_keys import KeysError, file_name, is_principal_revoked, list_allow_list_files, owner_of
+from nodes.keys.key_file import KeysError
+from nodes.keys.public_keys import file_name, is_principal_revoked, list_allow_list_files, owner_of
 from nodes.keys.secret_keys import has_secret, load_secret, secret_directory
 from nodes.rooms.principals import KINDS, REQUESTER, VISITOR, Principal, faculty, program
 from ops.cluster.grants.model import ROLES

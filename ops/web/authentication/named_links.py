@@ -11,7 +11,7 @@ from typing import Final
 from itsdangerous import BadData
 
 from nodes.rooms.principals import Principal
-from ops.cluster.grants.model import LINK, AccessGrant, now_us
+from ops.cluster.grants.model import AccessGrant, now_us
 from ops.cluster.grants.store import SESSION_PREFIX, GrantStore
 from ops.cluster.sign_in_codes import (
     hash_sign_in_code,
@@ -21,6 +21,7 @@ from ops.web.authentication.audit_trail import AuditTrail
 from ops.web.authentication.cookies import load_cookie_signer
 from ops.web.authentication.local_keys import LocalKeys
 from ops.web.authentication.user import SignedInUser
+from projections.rooms.directory.grants import LINK
 
 _LINK_LETTERS: Final = 28
 """140 bits, because the hash of a named link's code is in the log and in backups."""

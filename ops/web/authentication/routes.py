@@ -8,7 +8,7 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
-from ops.cluster.grants.model import LINK, SESSION_DAYS, GrantRefused, NoPrimary
+from ops.cluster.grants.model import SESSION_DAYS, GrantRefused, NoPrimary
 from ops.cluster.sign_in_codes import hash_sign_in_code
 from ops.text.translations import get_translations
 from ops.web.authentication import SESSION_S, UserSessions
@@ -34,6 +34,7 @@ from ops.web.sessions import (
     set_cookie,
     set_language_cookie,
 )
+from projections.rooms.directory.grants import LINK
 
 _LINK_SESSION_S: Final = SESSION_DAYS * 24 * 3600
 

@@ -13,8 +13,9 @@ from itsdangerous import BadData, URLSafeTimedSerializer
 
 from es.name_validation import fold_for_search, normalize_nfc
 from nodes.chat.principals import KINDS, PERSONS, USER
+from nodes.keys.key_file import KeysError
 from nodes.keys.principals import Principal, principal
-from nodes.keys.public_keys import KeysError, allowed_directory, file_name, list_allow_list_files, owner_of
+from nodes.keys.public_keys import allowed_directory, file_name, list_allow_list_files, owner_of
 from nodes.keys.secret_keys import load_secret
 from ops.chat.bootstrap import ANNOUNCER, ChatLocation
 from ops.cluster.sign_in_codes import create_sign_in_code, redeem_sign_in_code

@@ -8,7 +8,7 @@ from nodes.chat.message_database import MessageRecord
 from nodes.chat.quorum_client import QuorumClient
 from nodes.chat.rpc_client import RequestFailed, RpcClient, Sockets
 from nodes.config.cluster import ClusterConfig
-from nodes.keys.public_keys import KeysError
+from nodes.keys.key_file import KeysError
 from ops.chat.bootstrap import OPERATOR
 
 LATEST_MAX: Final = 200

@@ -19,7 +19,7 @@ from es.atomic_files import write_file
 from nodes.chat.clients import DeliveryUnknown, NumberedMessage, User
 from nodes.chat.principals import MANAGER
 from nodes.chat.rpc_client import RequestFailed, RpcClient, Sockets
-from nodes.keys.public_keys import KeysError
+from nodes.keys.key_file import KeysError
 from nodes.process.logs import logger
 from ops.chat.bootstrap import ANNOUNCER, NOTICES, OPERATOR, ChatLocation
 from ops.cluster.sign_in_codes import web_directory

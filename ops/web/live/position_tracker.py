@@ -9,7 +9,7 @@ from typing import Final
 
 from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import ClusterConfig
-from nodes.keys.public_keys import KeysError
+from nodes.keys.key_file import KeysError
 from nodes.process.loop import read_clock
 from nodes.rooms.client.call import PendingCall, ServerAnswer
 from nodes.rooms.client.position import NoPosition, new_question, position_in

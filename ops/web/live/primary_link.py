@@ -6,7 +6,7 @@ from typing import Final
 
 from es.log.directory_lock import is_unlocked
 from nodes.config.cluster import ClusterConfig, ServerConfig
-from nodes.keys.public_keys import KeysError
+from nodes.keys.key_file import KeysError
 from nodes.process.loop import read_clock
 from nodes.replication.heartbeat_format import ServerHeartbeat
 from nodes.rooms import principals

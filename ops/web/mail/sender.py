@@ -26,8 +26,7 @@ from nodes.config.cluster import ClusterConfig
 from nodes.config.mail import MailConfig, split_sender
 from nodes.process.jobs import JobStatus
 from nodes.rooms.client.sender import Sender
-from nodes.rooms.wire.messages import DirectoryRequest
-from nodes.rooms.wire.schema import RegistrarAnswer, Res
+from nodes.rooms.wire.messages import DirectoryRequest, RegistrarAnswer, Res
 from ops.cluster.sign_in_codes import web_directory
 from ops.config.directory import run_directory
 from ops.web.forked_workers import ForkedWorkerPool

@@ -19,7 +19,8 @@ from projections.rooms.domain.meeting_times import hour_texts, week_texts, witho
 from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.domain.requirements import Requirements, dated_span_text
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import CONFIRMED, DENIED, RequestHistory
+from projections.rooms.history.columns import CONFIRMED, DENIED
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.pending_decisions import denial_replaced_by, replacement_of
 from projections.rooms.queries.request_schedules import Schedule
 from projections.rooms.queries.shortfalls import Remedy, RemedyKind

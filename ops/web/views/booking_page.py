@@ -19,7 +19,7 @@ from ops.web.views.links import MEETING_PATH, day_url, meeting_url, url_with_que
 from ops.web.views.request_meetings import meeting_rows
 from ops.web.views.selected_meeting import SelectedMeeting, has_ended, selected_meeting
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import CONFIRMED, DENIED
+from projections.rooms.history.columns import CONFIRMED, DENIED
 from projections.rooms.queries.cancellations import CancelledMeetings
 from projections.rooms.queries.request_schedules import Schedule, room_ids_of, schedule_of
 

@@ -20,7 +20,8 @@ from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.name_matching import name_sort_key, search_key
 from projections.rooms.domain.periods import Times
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import CLOSED, CONFIRMED, DENIED, HELD, RequestHistory
+from projections.rooms.history.columns import CLOSED, CONFIRMED, DENIED, HELD
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_schedule import MOVED
 from projections.rooms.queries.pending_decisions import open_denials_among
 from projections.rooms.queries.years import is_year

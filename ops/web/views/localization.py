@@ -6,7 +6,7 @@ from urllib.parse import urlencode
 from starlette.datastructures import FormData
 from starlette.responses import RedirectResponse, Response
 
-from nodes.rooms.wire.schema import Res
+from nodes.rooms.wire.messages import Res
 from ops.lists.files.diagnostics import InvalidImportFile
 from ops.text.diagnostics import diagnostic_in_words
 from ops.text.refusals import translate_refusal

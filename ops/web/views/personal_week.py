@@ -13,7 +13,8 @@ from projections.rooms.domain.series import Series
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.domain.term_rules import has_begun
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import CONFIRMED, DENIED, RequestHistory
+from projections.rooms.history.columns import CONFIRMED, DENIED
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.personal_bookings import PersonalBooking, personal_bookings, scheduled_among
 from projections.rooms.queries.request_schedules import schedule_of_booking
 from projections.rooms.queries.years import is_year

@@ -14,11 +14,13 @@ from ops.web.views.booking_form import form_values_of
 from ops.web.views.links import BOOKING_PATH, url_with_query
 from ops.web.views.selected_meeting import has_ended
 from projections.rooms.domain.limits import DATES_MAX
+from projections.rooms.domain.meeting_times import is_weekly
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.series import Series, dated_span_of
-from projections.rooms.domain.term_calendar import Occurrence, is_weekly
+from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import RELEASED, RequestHistory
+from projections.rooms.history.columns import RELEASED
+from projections.rooms.history.store import RequestHistory
 
 
 class Rebooking(NamedTuple):

@@ -3,7 +3,8 @@
 from typing import NamedTuple
 
 from ops.lists.times.single_date import UnbookableDate, has_dated_meetings, parse_dates
-from ops.lists.times.time_parser import MeetingTimeParser, TimeParseError
+from ops.lists.times.time_parser import MeetingTimeParser
+from ops.lists.times.weekdays import TimeParseError
 from ops.text.dates import with_dates_in_words
 from ops.text.diagnostics import diagnostics_in_words
 from ops.text.translations import Translations

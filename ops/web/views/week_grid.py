@@ -12,8 +12,8 @@ from ops.web.views.booking_form import WEEKLY
 from ops.web.views.links import booking_url, url_with_query
 from projections.rooms.domain.catalog import LAB, Room
 from projections.rooms.domain.dated_times import DatedTimes
-from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, SLOTS_A_DAY
-from projections.rooms.domain.periods import ALL_WEEKS, Times
+from projections.rooms.domain.meeting_times import ALL_WEEKS, DAYS, SLOT_MINUTES, SLOTS_A_DAY
+from projections.rooms.domain.periods import Times
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.queries.placements import RoomClosure
 from projections.rooms.queries.timetable import Meeting, TimetableExtent

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Any
 
+from projections.rooms.audit.checked_booking import CheckedBooking
 from projections.rooms.audit.checked_catalog import (
     CheckedCatalog,
     with_current_names,
@@ -13,7 +14,7 @@ from projections.rooms.audit.checked_rules import CheckedRules
 from projections.rooms.audit.client_observations import (
     Transaction,
 )
-from projections.rooms.audit.dated_occupancy import CheckedBooking, DatedOccupancy
+from projections.rooms.audit.dated_occupancy import DatedOccupancy
 from projections.rooms.domain.requirements import Requirements
 
 

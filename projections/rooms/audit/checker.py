@@ -23,15 +23,16 @@ from projections.rooms.audit.checked_catalog import (
 from projections.rooms.audit.checked_directory import CheckedDirectory
 from projections.rooms.audit.checked_rules import CheckedRules, RuledEvent
 from projections.rooms.audit.checked_term import CheckedAllocation, CheckedTerm, is_open_to, slots_of, weeks_of
-from projections.rooms.audit.client_observations import EVENTS_OF_ENDINGS as EVENTS_OF_ENDINGS
-from projections.rooms.audit.client_observations import SETTLED, ReceiptMatchKey, expected_log_facts, format_transaction
-from projections.rooms.audit.client_observations import ObservedAllocation as ObservedAllocation
-from projections.rooms.audit.client_observations import ObservedResult as ObservedResult
-from projections.rooms.audit.client_observations import ObservedTermChange as ObservedTermChange
-from projections.rooms.audit.client_observations import ObservedTermClose as ObservedTermClose
-from projections.rooms.audit.client_observations import Seen as Seen
-from projections.rooms.audit.client_observations import Transaction as Transaction
-from projections.rooms.audit.client_observations import describe_observation as describe_observation
+from projections.rooms.audit.client_observations import (
+    SETTLED,
+    ObservedTermClose,
+    ReceiptMatchKey,
+    Seen,
+    Transaction,
+    describe_observation,
+    expected_log_facts,
+    format_transaction,
+)
 from projections.rooms.audit.dated_occupancy import DatedOccupancy
 from projections.rooms.audit.term_collisions import collisions_between
 from projections.rooms.audit.term_filter import SKIPPED

@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final, NamedTuple, TypeAlias
 
 from projections.rooms import commands
+from projections.rooms.domain.requirements import NO_SUCH_ROOM
 
 Transaction = tuple[int, str]
 """A faculty id and a transaction id."""
@@ -70,7 +71,7 @@ Seen: TypeAlias = ObservedAllocation | ObservedResult | ObservedTermClose | Obse
 
 EVENTS_OF_ENDINGS: Final[Mapping[tuple[str, str | None], str]] = {
     (commands.DENIED, commands.NOT_ENOUGH_ROOMS): "Denied",
-    (commands.INVALID, commands.NO_SUCH_ROOM): "Denied",
+    (commands.INVALID, NO_SUCH_ROOM): "Denied",
     (commands.CANCELED, commands.REJECTED): "Rejected",
     (commands.CANCELED, commands.ACK_TIMEOUT): "Expired",
     (commands.CANCELED, commands.RELEASED): "Released",

@@ -11,9 +11,8 @@ from typing import Any, Final
 
 from projections.rooms import events
 from projections.rooms.audit import date_rules
-from projections.rooms.audit.checked_booking import CheckedBooking as CheckedBooking
-from projections.rooms.audit.checked_calendar import EVERYTHING, CheckedCalendar, times_of_periods
-from projections.rooms.audit.checked_calendar import times_of as times_of
+from projections.rooms.audit.checked_booking import CheckedBooking
+from projections.rooms.audit.checked_calendar import EVERYTHING, CheckedCalendar, times_of, times_of_periods
 from projections.rooms.audit.client_observations import Transaction, format_transaction
 from projections.rooms.domain.transaction_ids import transaction_id_of
 

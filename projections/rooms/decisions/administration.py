@@ -3,16 +3,14 @@
 from datetime import date, timedelta
 
 from es.machine import Accepted, Decision, ReadResult
-from es.name_validation import is_name
+from es.name_validation import ID_MAX, is_name
 from projections.rooms import commands, events
 from projections.rooms.commands import CloseTerm, RaiseAlert, Release, Result, TermResult
 from projections.rooms.decisions.field_validation import bad_periods_reason, is_text, term_reason, truncate_reason
 from projections.rooms.decisions.read_position import refusal_if_overtaken
-from projections.rooms.decisions.reserve import bad_field_result, bad_name_result, invalid_result
-from projections.rooms.decisions.results import not_activated_result
+from projections.rooms.decisions.results import bad_field_result, bad_name_result, invalid_result, not_activated_result
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.event_declarations import required_level
-from projections.rooms.domain.limits import ID_MAX
 from projections.rooms.domain.periods import ALWAYS, Period, Times
 from projections.rooms.domain.placements import whole_meetings
 from projections.rooms.domain.term_calendar import InvalidDates, requested_times

@@ -12,7 +12,7 @@ from projections.rooms.domain.date_scope import WHOLE, DateScope
 from projections.rooms.domain.enrollments import carry_enrollments, meeting_days, with_enrollment
 from projections.rooms.domain.instructors import amend_instructors, carry_instructors
 from projections.rooms.domain.limits import DATES_MAX, WEEKS_MAX
-from projections.rooms.domain.meeting_times import Hours, spans_of, week_mask
+from projections.rooms.domain.meeting_times import Hours, is_weekly, spans_of, week_mask
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.predecessors import UNTIMED_FIELDS, only_times
 from projections.rooms.domain.requested_dates import (
@@ -35,7 +35,6 @@ from projections.rooms.domain.term_calendar import (
     Occurrence,
     OtherWeekdays,
     TermCalendar,
-    is_weekly,
     parse_date,
     requested_times,
     times_within_term,

@@ -32,7 +32,6 @@ from projections.rooms.decisions.quotas import find_exceeded_correction_quota
 from projections.rooms.decisions.read_position import refusal_if_overtaken
 from projections.rooms.decisions.replacement_rooms import ReplacementSearch
 from projections.rooms.decisions.requested_changes import (
-    PLACEMENT_CHANGES_MAX,
     AffectedAllocation,
     CorrectionRefused,
     RequestedChanges,
@@ -41,19 +40,18 @@ from projections.rooms.decisions.requested_changes import (
     check_event_size,
     position_of,
 )
-from projections.rooms.decisions.reserve import DecisionSettings, bad_name_result, invalid_result
-from projections.rooms.decisions.results import expiry_event, rejection_event
+from projections.rooms.decisions.reserve import DecisionSettings
+from projections.rooms.decisions.results import bad_name_result, expiry_event, invalid_result, rejection_event
 from projections.rooms.decisions.room_users import RoomUser, requests_in_closed_rooms, users_in_other_terms
-from projections.rooms.decisions.scratch_occupancy import FreeRooms as FreeRooms
-from projections.rooms.decisions.scratch_occupancy import describe_occupant, section_name
+from projections.rooms.decisions.scratch_occupancy import FreeRooms, describe_occupant, section_name
 from projections.rooms.domain.catalog import Catalog, positions_in
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.enrollments import meetings_by_enrollment
-from projections.rooms.domain.limits import CHANGES_MAX
+from projections.rooms.domain.limits import CHANGES_MAX, PLACEMENT_CHANGES_MAX
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import ALWAYS, NEVER, Period, Times
 from projections.rooms.domain.placements import Move, meeting_periods, move_during, unchanged_meetings
-from projections.rooms.domain.requirements import DatedSpan
+from projections.rooms.domain.requirements import NO_SUCH_ROOM, DatedSpan
 from projections.rooms.domain.series import dated_span_of
 from projections.rooms.domain.term_rules import OPERATOR_ROLE, ROOM_CLOSED, Rejection
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
@@ -178,7 +176,7 @@ class _CorrectionAttempt:
         ):
             raise CorrectionRefused(commands.BAD_FIELD, f"a correction may have at most {limit} changes (cambios)")
         if isinstance(command, Correct) and not all(change.room for change in command.changes):
-            raise CorrectionRefused(commands.NO_SUCH_ROOM, "a change (cambios) must name the old room (de)")
+            raise CorrectionRefused(NO_SUCH_ROOM, "a change (cambios) must name the old room (de)")
         self._requested_changes = RequestedChanges(state, term, self._command)
         self._closure_rooms = 0
         self._other_users: dict[int, dict[int, list[RoomUser]]] = {}

@@ -7,7 +7,7 @@ from typing import Any, Final
 
 import msgpack
 
-from es.name_validation import NAME_RULE, find_name_error, is_name
+from es.name_validation import ID_MAX, NAME_RULE, TEXT_CHARS_MAX, find_name_error, is_name
 from projections.rooms.commands import Reserve
 from projections.rooms.domain.accounts import is_account
 from projections.rooms.domain.catalog import SEATS_MAX
@@ -20,7 +20,6 @@ from projections.rooms.domain.limits import (
     DETAILS_MAX,
     HOLD_MS_MAX,
     HOLD_MS_MIN,
-    ID_MAX,
     LABELS_ASKED_MAX,
     ORIGIN_BYTES_MAX,
     ORIGIN_VALUES_MAX,
@@ -28,10 +27,10 @@ from projections.rooms.domain.limits import (
     SCHEDULE_MAX,
     SERIES_BYTES_MAX,
     SERIES_PARTS_MAX,
-    TEXT_CHARS_MAX,
     WEEKS_MAX,
 )
 from projections.rooms.domain.meeting_times import (
+    ALL_WEEKS,
     DAYS,
     HOURS_RULE,
     SLOT_MINUTES,
@@ -41,7 +40,7 @@ from projections.rooms.domain.meeting_times import (
     are_valid_hours,
     are_valid_weeks,
 )
-from projections.rooms.domain.periods import ALL_WEEKS, PERIODS_MAX, Period
+from projections.rooms.domain.periods import PERIODS_MAX, Period
 from projections.rooms.domain.requested_dates import overlapping_meeting
 from projections.rooms.domain.requirements import (
     FLAT_FIELDS,

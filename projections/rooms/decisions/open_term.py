@@ -16,19 +16,18 @@ from projections.rooms.decisions.field_validation import term_reason, truncate_r
 from projections.rooms.decisions.quotas import QuotaRefusal, find_exceeded_term_quota
 from projections.rooms.decisions.reserve import (
     DecisionSettings,
-    bad_name_result,
     catalog_adoption_events,
     configured_date_events,
-    invalid_result,
     term_opening_events,
 )
+from projections.rooms.decisions.results import bad_name_result, invalid_result
 from projections.rooms.decisions.room_users import rooms_contested_by_other_terms, users_by_room, users_in_other_terms
 from projections.rooms.decisions.scratch_occupancy import describe_occupant
 from projections.rooms.domain.catalog import Catalog, CatalogInvalid
 from projections.rooms.domain.name_matching import find_renamed_rooms, guess_renamed_rooms
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.event_encoding import event_of
-from projections.rooms.events import SAMPLES_REPLACED as SAMPLES_REPLACED
+from projections.rooms.events import SAMPLES_REPLACED
 from projections.rooms.state.term import Term
 from projections.rooms.state.write_model import CurrentAllocation, WriteModel
 

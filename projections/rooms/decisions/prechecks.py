@@ -6,11 +6,11 @@ no room in the catalog meets.
 
 from itertools import accumulate
 
+from es.name_validation import TEXT_CHARS_MAX
 from projections.rooms import commands
 from projections.rooms.commands import DetailedReason, ReasonCode, ReasonValues, Reserve, Result
 from projections.rooms.decisions.field_validation import term_reason, truncate_reason
 from projections.rooms.domain.catalog import CLASSROOM, LAB, Catalog, positions_in
-from projections.rooms.domain.limits import TEXT_CHARS_MAX
 from projections.rooms.domain.name_matching import normalize_name, normalize_term_name
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.transaction_ids import transaction_id_of

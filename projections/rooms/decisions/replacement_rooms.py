@@ -12,8 +12,8 @@ from projections.rooms.decisions.scratch_occupancy import FreeRooms
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.enrollments import meetings_by_enrollment
 from projections.rooms.domain.headcount import seats_in
-from projections.rooms.domain.meeting_times import each_week, spans_of
-from projections.rooms.domain.periods import WHOLE_DAYS, Span, Times, union
+from projections.rooms.domain.meeting_times import Span, each_week, spans_of
+from projections.rooms.domain.periods import WHOLE_DAYS, Times, union
 from projections.rooms.domain.placements import Move, unchanged_meetings
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.policies.best_fit import available_rooms, best_fit

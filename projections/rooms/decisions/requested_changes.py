@@ -23,8 +23,7 @@ from projections.rooms.directory.commands import NOT_ACTIVATED, NOT_ACTIVATED_RE
 from projections.rooms.domain.catalog import LAB, SEATS_MAX, Catalog
 from projections.rooms.domain.date_scope import DateScope, date_scope
 from projections.rooms.domain.headcount import times_without_enough_seats, uses_headcount, with_headcount
-from projections.rooms.domain.limits import PLACEMENT_CHANGES_MAX as PLACEMENT_CHANGES_MAX
-from projections.rooms.domain.meeting_times import Hours, spans_of
+from projections.rooms.domain.meeting_times import Hours, is_weekly, spans_of
 from projections.rooms.domain.periods import ALWAYS, NEVER, Period, Times, union
 from projections.rooms.domain.placements import (
     Move,
@@ -37,20 +36,14 @@ from projections.rooms.domain.placements import (
     whole_meetings,
 )
 from projections.rooms.domain.requested_dates import listed_dates, seats_during
-from projections.rooms.domain.requirements import DatedSpan, Requirements, dated_span_text
+from projections.rooms.domain.requirements import NO_SUCH_ROOM, DatedSpan, Requirements, dated_span_text
 from projections.rooms.domain.taken_dates import (
     is_nearly_free,
     may_have_taken_dates,
     meetings_by_weekly_time,
     times_of_meetings,
 )
-from projections.rooms.domain.term_calendar import (
-    InvalidDates,
-    TermCalendar,
-    is_weekly,
-    requested_times,
-    times_within_term,
-)
+from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, requested_times, times_within_term
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import Amended, is_operator
 from projections.rooms.policies.best_fit import rooms_suitable_for
@@ -196,7 +189,7 @@ def _positions_by_id(catalog: Catalog) -> dict[str, int]:
 def position_of(catalog: Catalog, room: str) -> int:
     position = _positions_by_id(catalog).get(room)
     if position is None or position in catalog.missing:
-        raise CorrectionRefused(commands.NO_SUCH_ROOM, f"the term has no room {room}")
+        raise CorrectionRefused(NO_SUCH_ROOM, f"the term has no room {room}")
     return position
 
 

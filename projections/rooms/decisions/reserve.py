@@ -11,7 +11,7 @@ from functools import lru_cache
 from typing import Final
 
 from es.machine import Accepted, Decision, Event, ReadResult, Refused
-from es.name_validation import is_name
+from es.name_validation import ID_MAX, is_name
 from projections.rooms import commands, events
 from projections.rooms.commands import Answer, Proposal, Reserve, Result
 from projections.rooms.decisions import term_admission
@@ -30,25 +30,25 @@ from projections.rooms.decisions.request_resolution import (
 )
 from projections.rooms.decisions.results import (
     accepted_result,
+    bad_field_result,
+    bad_name_result,
     denied_result,
+    expiry_event,
+    invalid_result,
     not_activated_result,
     rejected_result,
     result_of,
+    timeout_result,
     unknown_result,
 )
-from projections.rooms.decisions.results import bad_field_result as bad_field_result
-from projections.rooms.decisions.results import bad_name_result as bad_name_result
-from projections.rooms.decisions.results import expiry_event as expiry_event
-from projections.rooms.decisions.results import invalid_result as invalid_result
-from projections.rooms.decisions.results import timeout_result as timeout_result
 from projections.rooms.decisions.retries import answer_retry_of_finished, answer_retry_of_hold, without_past_rooms
 from projections.rooms.decisions.substitute_rooms import bad_elsewhere_reason, complete_booking, first_free_stretch
 from projections.rooms.directory.events import ProgramAliased
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.headcount import seats_in
-from projections.rooms.domain.limits import ID_MAX, Quotas
+from projections.rooms.domain.limits import Quotas
 from projections.rooms.domain.requested_dates import has_past_meeting, limit_from_today, resolve_dates
-from projections.rooms.domain.requirements import ANY, Requirements, allocation_requirements
+from projections.rooms.domain.requirements import ANY, NO_SUCH_ROOM, Requirements, allocation_requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, parse_date, requested_times
 from projections.rooms.domain.term_rules import REQUESTS_PROGRAM
 from projections.rooms.domain.transaction_ids import request_id_of
@@ -214,7 +214,7 @@ def _decide_new_request(
     if command.fit is not None and allocation_requirements(command.fit) is not None:
         unsatisfiable = _refuse_unsatisfiable(settings, command, command.fit, term)
         # A list row that no room could satisfy is recorded, so that it stays on the list of pending decisions.
-        if unsatisfiable and not (command.fit.origin and unsatisfiable.code == commands.NO_SUCH_ROOM and term):
+        if unsatisfiable and not (command.fit.origin and unsatisfiable.code == NO_SUCH_ROOM and term):
             return ReadResult(unsatisfiable)
     is_known = (command.faculty_id, command.program_id) in state.programs
     refusal = find_exceeded_quota(state, settings.bounds, settings.catalog.catalog_id, command, term, is_known)
@@ -280,7 +280,7 @@ def _denied_event(command: Reserve, term: Term, policy_number: int, code: str) -
 
 def _unsatisfiable_events(state: WriteModel, command: Reserve, term: Term, request_id: str | bytes) -> list[Event]:
     actor = faculty_actor(command.faculty_id)
-    denied_event = _denied_event(command, term, BY_FIT.number, commands.NO_SUCH_ROOM)
+    denied_event = _denied_event(command, term, BY_FIT.number, NO_SUCH_ROOM)
     return [*_registration_events(state, command, actor, request_id), event_of(denied_event, actor, request_id)]
 
 
@@ -345,7 +345,7 @@ def _refuse_unsatisfiable(
         requirements = requirements._replace(seats=0)
     reason = why_no_room_fits(catalog, command.classrooms, command.labs, requirements)
     if reason is not None:
-        return invalid_result(command.transaction_id, commands.NO_SUCH_ROOM, reason)
+        return invalid_result(command.transaction_id, NO_SUCH_ROOM, reason)
     calendar = settings.calendar_of(command.term) if term is None else term.calendar
     if calendar is not None and not requested_times(calendar, requirements.times):
         reason = (

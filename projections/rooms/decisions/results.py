@@ -12,7 +12,7 @@ from projections.rooms.decisions.prechecks import why_no_room_fits
 from projections.rooms.decisions.substitute_rooms import was_booked_around_dates
 from projections.rooms.directory.commands import NOT_ACTIVATED, NOT_ACTIVATED_REASON
 from projections.rooms.domain.catalog import Catalog
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.requirements import ANY, NO_SUCH_ROOM, Requirements
 from projections.rooms.domain.term_rules import Rejection, RuleViolation
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.event_encoding import event_of, with_stamp
@@ -123,6 +123,6 @@ def result_of(state: WriteModel, transaction_id: str, faculty_id: int, outcome: 
         if outcome.fit.origin and (
             reason := why_no_room_fits(catalog, outcome.asked_classrooms, outcome.asked_labs, outcome.fit)
         ):
-            return invalid_result(transaction_id, commands.NO_SUCH_ROOM, reason)
+            return invalid_result(transaction_id, NO_SUCH_ROOM, reason)
         return denied_result(transaction_id, catalog, faculty_id, outcome.asked_labs, outcome.fit)
     return rejected_result(transaction_id) if outcome.ending == outcomes.REJECTED else timeout_result(transaction_id)

@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import Any, Final
 
 from es.machine import Accepted, Decision, ReadResult
-from es.name_validation import is_name
+from es.name_validation import ID_MAX, is_name
 from projections.rooms import commands, events
 from projections.rooms.commands import Answer, CorrectPlacements, Release, Reserve
 from projections.rooms.decisions.attributed_commands import refuse_command
@@ -24,11 +24,10 @@ from projections.rooms.decisions.results import (
 )
 from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.domain.effects import BookingEffect
-from projections.rooms.domain.limits import ID_MAX
 from projections.rooms.domain.moment import Moment, clock_change_minutes
 from projections.rooms.domain.periods import union
 from projections.rooms.domain.requested_dates import resolve_dates
-from projections.rooms.domain.requirements import ANY
+from projections.rooms.domain.requirements import ANY, NO_SUCH_ROOM
 from projections.rooms.domain.term_calendar import InvalidDates
 from projections.rooms.domain.term_rules import (
     BEGUN,
@@ -141,7 +140,7 @@ def _check_room_request(
     if command.planned is None or command.classrooms + command.labs != 1:
         raise refusal(commands.BAD_FIELD, "a request needs exactly one room; name it (prevista)")
     if room is None:
-        raise refusal(commands.NO_SUCH_ROOM, f"the term has no room {command.planned}")
+        raise refusal(NO_SUCH_ROOM, f"the term has no room {command.planned}")
     if catalog.bits[catalog.ids.index(room.id)] & ~catalog.rooms_open_to(command.faculty_id):
         raise refusal(commands.FORBIDDEN, f"room {room.id} is kept for other faculties; ask one of those")
     if requirements.instructors:

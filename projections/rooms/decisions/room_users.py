@@ -8,9 +8,10 @@ from projections.rooms.commands import DetailedReason, ReasonCode
 from projections.rooms.decisions.field_validation import truncate_reason
 from projections.rooms.decisions.scratch_occupancy import section_name
 from projections.rooms.domain.catalog import ALL_ROOMS, Catalog, positions_in
+from projections.rooms.domain.meeting_times import is_weekly
 from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.domain.shared_rooms import translate_room_mask
-from projections.rooms.domain.term_calendar import TermCalendar, is_weekly, requested_times, times_within_term
+from projections.rooms.domain.term_calendar import TermCalendar, requested_times, times_within_term
 from projections.rooms.state.holds import Hold
 from projections.rooms.state.term import Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel

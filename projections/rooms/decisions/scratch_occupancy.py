@@ -3,10 +3,10 @@
 from collections import defaultdict
 from copy import copy
 
-from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.meeting_times import Hours, is_weekly
 from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.domain.requirements import ANY, Requirements, display_name, shown_program
-from projections.rooms.domain.term_calendar import is_weekly, times_within_term
+from projections.rooms.domain.term_calendar import times_within_term
 from projections.rooms.events import recorded_requirements_of
 from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.term import Term, TransactionKey

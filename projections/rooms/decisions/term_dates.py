@@ -12,11 +12,12 @@ from projections.rooms import commands, events
 from projections.rooms.commands import DetailedReason, ReasonCode, Result, SetTermDates, SetTermRules, TermChangeResult
 from projections.rooms.decisions.field_validation import term_reason, truncate_reason
 from projections.rooms.decisions.quotas import find_exceeded_term_quota
-from projections.rooms.decisions.reserve import DecisionSettings, bad_name_result, invalid_result, term_opening_events
+from projections.rooms.decisions.reserve import DecisionSettings, term_opening_events
+from projections.rooms.decisions.results import bad_name_result, invalid_result
 from projections.rooms.decisions.room_users import Collision, collisions, collisions_in_rooms
 from projections.rooms.decisions.scratch_occupancy import section_name
 from projections.rooms.decisions.term_admission import find_similar_known_term, similar_term_reason
-from projections.rooms.domain.meeting_times import format_time_of_day, weeks_in
+from projections.rooms.domain.meeting_times import format_time_of_day, is_weekly, weeks_in
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import week_numbering_calendar
 from projections.rooms.domain.requirements import ANY, Requirements
@@ -24,7 +25,6 @@ from projections.rooms.domain.term_calendar import (
     InvalidCalendar,
     InvalidDates,
     TermCalendar,
-    is_weekly,
     parse_break,
     parse_date,
     requested_times,

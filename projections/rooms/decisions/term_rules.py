@@ -11,6 +11,7 @@ from projections.rooms.decisions.results import invalid_result, not_activated_re
 from projections.rooms.decisions.term_dates import answer_before_term_change, open_configured_term
 from projections.rooms.domain.event_declarations import required_level
 from projections.rooms.domain.name_matching import normalize_name
+from projections.rooms.domain.requirements import NO_SUCH_ROOM
 from projections.rooms.domain.term_rules import EVERYONE, OPERATORS, TermRules
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.event_encoding import event_of
@@ -34,7 +35,7 @@ def set_term_rules(
     for name in (*(command.request_rooms or ()), *(command.without_approval or ())):
         if normalize_name(name) not in catalog_index(catalog).labelled:
             reason = truncate_reason(f"the term has no room, building or label {name}; see `aulario room list`")
-            return ReadResult(invalid_result(transaction_id, commands.NO_SUCH_ROOM, reason))
+            return ReadResult(invalid_result(transaction_id, NO_SUCH_ROOM, reason))
     rules = changed_rules(old_rules, command)
     reply = TermChangeResult(transaction_id, command.term)
     is_activated = state.directory.format_level >= required_level(events.TermRulesSet, version=2)

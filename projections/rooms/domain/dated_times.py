@@ -5,10 +5,18 @@ from functools import lru_cache
 from itertools import groupby
 from typing import NamedTuple
 
-from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, Hours, spans_of, week_mask
-from projections.rooms.domain.periods import ALL_WEEKS, WHOLE_DAYS, Period, Times
+from projections.rooms.domain.meeting_times import (
+    ALL_WEEKS,
+    SLOT_MINUTES,
+    SLOTS_A_DAY,
+    Hours,
+    is_weekly,
+    spans_of,
+    week_mask,
+)
+from projections.rooms.domain.periods import WHOLE_DAYS, Period, Times
 from projections.rooms.domain.placements import meeting_periods
-from projections.rooms.domain.term_calendar import Occurrence, TermCalendar, is_weekly, times_within_term
+from projections.rooms.domain.term_calendar import Occurrence, TermCalendar, times_within_term
 
 
 class DatedTimes(NamedTuple):

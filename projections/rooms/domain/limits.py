@@ -3,9 +3,6 @@
 from dataclasses import dataclass
 from typing import Final
 
-from es.name_validation import ID_MAX as ID_MAX
-from es.name_validation import TEXT_CHARS_MAX as TEXT_CHARS_MAX
-
 ROOMS_PER_REQUEST_MAX: Final = 1_000
 """Maximum number of rooms of one kind in a request."""
 

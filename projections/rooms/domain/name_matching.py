@@ -11,12 +11,7 @@ from functools import lru_cache
 from typing import Final
 from unicodedata import normalize
 
-from es.name_validation import NAME_RULE as NAME_RULE
-from es.name_validation import TEXT_CHARS_MAX as TEXT_CHARS_MAX
-from es.name_validation import find_name_error as find_name_error
 from es.name_validation import fold_for_search
-from es.name_validation import is_name as is_name
-from es.name_validation import normalize_nfc as normalize_nfc
 from projections.rooms.domain.catalog import Catalog, Room
 
 _DASH: Final = re.compile(r" *[-\u2010-\u2015\u2212\u2e3a\u2e3b\u30a0] *")

@@ -13,11 +13,12 @@ from operator import and_, or_
 from typing import Any, Final, NamedTuple
 
 from projections.rooms.domain.limits import MEETINGS_MAX, WEEK_TEXTS_MAX
-from projections.rooms.domain.meeting_times import ALL_WEEKS as ALL_WEEKS
 from projections.rooms.domain.meeting_times import (
+    ALL_WEEKS,
     SLOTS_A_DAY,
     SLOTS_A_WEEK,
     Hours,
+    Span,
     Weeks,
     are_valid_hours,
     are_valid_weeks,
@@ -29,7 +30,6 @@ from projections.rooms.domain.meeting_times import (
     week_ranges,
     week_texts,
 )
-from projections.rooms.domain.meeting_times import Span as Span
 
 PERIODS_MAX: Final = 64
 """Maximum number of periods that limit a correction."""

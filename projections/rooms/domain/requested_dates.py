@@ -14,6 +14,7 @@ from typing import Any, Final
 
 from projections.rooms.domain.limits import SCHEDULE_MAX, WEEKS_MAX
 from projections.rooms.domain.meeting_times import (
+    ALL_WEEKS,
     DAYS,
     SLOT_MINUTES,
     SLOTS_A_DAY,
@@ -23,19 +24,19 @@ from projections.rooms.domain.meeting_times import (
     are_valid_hours,
     are_valid_weeks,
     hours_from_spans,
+    is_weekly,
     restrict_to_weeks,
     sorted_hours,
     spans_of,
     week_mask,
     week_ranges,
 )
-from projections.rooms.domain.periods import ALL_WEEKS, ALWAYS, WHOLE_DAYS, Times
+from projections.rooms.domain.periods import ALWAYS, WHOLE_DAYS, Times
 from projections.rooms.domain.requirements import DatedSpan, Requirements
 from projections.rooms.domain.term_calendar import (
     InvalidDates,
     MeetingsOverlap,
     TermCalendar,
-    is_weekly,
     parse_date,
     requested_times,
     times_within_term,

@@ -18,6 +18,7 @@ from projections.rooms.domain.meeting_times import (
     Hours,
     Span,
     each_week,
+    is_weekly,
     sorted_hours,
     spans_of,
     week_mask,
@@ -45,7 +46,6 @@ from projections.rooms.domain.term_calendar import (
     MeetingsOverlap,
     Occurrence,
     TermCalendar,
-    is_weekly,
     occurrences_of,
     parse_date,
 )

@@ -17,9 +17,9 @@ from projections.rooms.domain.meeting_times import (
     Span,
     Weeks,
     each_week,
+    is_weekly,
     meetings,
 )
-from projections.rooms.domain.meeting_times import is_weekly as is_weekly
 from projections.rooms.domain.periods import ALWAYS, Period, Times
 
 BREAKS_MAX: Final = 40

@@ -14,9 +14,7 @@ from es.codec import GENESIS_HASH, Batch, LogEntry
 from es.replication import events as kernel
 from projections.rooms import events
 from projections.rooms.commands import ACCEPTED, CANCELED, DENIED
-from projections.rooms.domain.transaction_ids import KEY_BYTES as KEY_BYTES
-from projections.rooms.domain.transaction_ids import request_id_key as request_id_key
-from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
+from projections.rooms.domain.transaction_ids import request_id_key, request_id_of, transaction_id_of
 from projections.rooms.event_encoding import stamp_of
 from projections.rooms.events import NAME
 from projections.rooms.upcast import record_of

@@ -6,10 +6,10 @@ from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, 
 from itertools import chain
 from operator import itemgetter
 
-from projections.rooms.domain.meeting_times import Hours, has_weeks_per_meeting, hours_overlap
+from projections.rooms.domain.meeting_times import Hours, has_weeks_per_meeting, hours_overlap, is_weekly
 from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.domain.requirements import ANY
-from projections.rooms.domain.term_calendar import is_weekly, requested_times, times_within_term
+from projections.rooms.domain.term_calendar import requested_times, times_within_term
 from projections.rooms.history.columns import RequestColumns
 from projections.rooms.history.records import (
     OccupiedRoom,

@@ -23,24 +23,17 @@ from projections.rooms.event_encoding import attribution_of, has_suffix, moment_
 from projections.rooms.events import NAME
 from projections.rooms.history.columns import (
     CLOSED,
-    CONFIRMED,
     DENIED,
-    EXPIRED,
     HELD,
     KINDS,
     NOTE,
-    REJECTED,
-    RELEASED,
     RESULTS,
 )
 from projections.rooms.history.lookups import HistoryLookups
 from projections.rooms.history.records import (
     AllocationVersion,
-    InternedValues,
     MoveRecord,
     NonRequestEvent,
-    OccupiedRoom,
-    Once,
     Reinstatement,
     ReleaseRecord,
     Requester,
@@ -49,12 +42,6 @@ from projections.rooms.history.records import (
     TermRoomHistory,
 )
 from projections.rooms.upcast import record_of
-
-__all__ = [
-    "CLOSED", "CONFIRMED", "DENIED", "EXPIRED", "HELD", "KINDS", "NOTE", "REJECTED", "RELEASED", "RESULTS",
-    "InternedValues", "MoveRecord", "NonRequestEvent", "OccupiedRoom", "Once", "ReleaseRecord", "RequestHistory",
-    "RequestParameters", "Requester", "TermRoomHistory",
-]  # fmt: skip
 
 _KIND_NUMBERS: Final = {kind: number for number, kind in enumerate(KINDS)}
 _ENDINGS: Final = {kind: RESULTS.index(kind.lower()) for kind in ("Confirmed", "Rejected", "Expired", "Released")}

@@ -6,10 +6,9 @@ from typing import NamedTuple
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.planning.import_options import ImportOptions, ListContext
-from projections.rooms.planning.imported_request import ImportedRequest as ImportedRequest
+from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.matching.list_comparison import ListComparison
-from projections.rooms.planning.term_bookings import SupersededAllocation as SupersededAllocation
-from projections.rooms.planning.term_bookings import TermBooking
+from projections.rooms.planning.term_bookings import SupersededAllocation, TermBooking
 from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.term import Term
 from projections.rooms.state.write_model import WriteModel

@@ -6,8 +6,7 @@ from typing import NamedTuple
 
 from es.machine import Accepted, Event
 from projections.rooms.commands import Correct, CorrectPlacements, Release, Result, SetTermDates, TermChangeResult
-from projections.rooms.decisions.booking_states import booking_from_state as booking_from_state
-from projections.rooms.decisions.booking_states import changed_bookings
+from projections.rooms.decisions.booking_states import booking_from_state, changed_bookings
 from projections.rooms.decisions.scratch_occupancy import section_name
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.dated_times import DatedTimes

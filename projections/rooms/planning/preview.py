@@ -7,18 +7,20 @@ from functools import partial
 from projections.rooms.domain.term_rules import FACULTY_ROLE, OPERATOR_ROLE
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.planning.import_check import ImportCheck, SectionKey, Violation
-from projections.rooms.planning.import_options import ImportOptions as ImportOptions
-from projections.rooms.planning.import_options import ListContext
-from projections.rooms.planning.imported_request import ImportedRequest as ImportedRequest
-from projections.rooms.planning.matching.list_comparison import Conflict, ListComparison
+from projections.rooms.planning.import_options import ImportOptions, ListContext
+from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.matching.comparison_results import Conflict
+from projections.rooms.planning.matching.list_comparison import ListComparison
 from projections.rooms.planning.matching.stopped_sections import rows_to_check, stop_sections
-from projections.rooms.planning.preview_results import ListPreview as ListPreview
-from projections.rooms.planning.preview_results import PreviewMove as PreviewMove
-from projections.rooms.planning.preview_results import PreviewRow as PreviewRow
-from projections.rooms.planning.preview_results import RowsByIndex, since_in_effect
-from projections.rooms.planning.solver.planner import Progress, plan_rooms
+from projections.rooms.planning.preview_results import (
+    ListPreview,
+    PreviewRow,
+    RowsByIndex,
+    since_in_effect,
+)
+from projections.rooms.planning.solver.plan_types import Progress
+from projections.rooms.planning.solver.planner import plan_rooms
 from projections.rooms.planning.term_bookings import Outcomes, TermBooking
-from projections.rooms.planning.term_bookings import SupersededAllocation as SupersededAllocation
 from projections.rooms.planning.trial.booking_changes import BookingChanges, with_steps
 from projections.rooms.planning.trial.dry_run import DryRun
 from projections.rooms.planning.trial.partial_rooms import rows_with_nearly_free_rooms, rows_with_partial_rooms

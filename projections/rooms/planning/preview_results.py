@@ -12,14 +12,13 @@ from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.questions import Question
 from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
-from projections.rooms.domain.taken_dates import Substitute
-from projections.rooms.domain.taken_dates import TakenDate as TakenDate
+from projections.rooms.domain.taken_dates import Substitute, TakenDate
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.planning.import_check import Violation
 from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.planning.imported_request import ImportedRequest
-from projections.rooms.planning.matching.list_comparison import Conflict
+from projections.rooms.planning.matching.comparison_results import Conflict
 from projections.rooms.planning.matching.row_changes import FieldChange
 from projections.rooms.planning.solver.plan_types import Plan, Unassigned
 from projections.rooms.planning.term_bookings import SupersededAllocation

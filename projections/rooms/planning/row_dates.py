@@ -6,11 +6,12 @@ from functools import lru_cache
 from projections.rooms.commands import Amendment
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.limits import EXAM_WEEKS_MAX
+from projections.rooms.domain.meeting_times import is_weekly
 from projections.rooms.domain.origin import stated_times
 from projections.rooms.domain.periods import NEVER, Times
 from projections.rooms.domain.requested_dates import has_past_meeting, resolve_dates, week_numbering_calendar
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, is_weekly, requested_times
+from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, requested_times
 
 
 def is_short_event(requirements: Requirements) -> bool:

@@ -5,11 +5,19 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from datetime import timedelta
 from typing import Final, NamedTuple
 
-from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, SLOTS_A_DAY, Hours, hours_overlap, meetings
+from projections.rooms.domain.meeting_times import (
+    DAYS,
+    SLOT_MINUTES,
+    SLOTS_A_DAY,
+    Hours,
+    hours_overlap,
+    is_weekly,
+    meetings,
+)
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import is_single_date, resolve_dates
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, is_weekly, parse_date
+from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, parse_date
 from projections.rooms.domain.term_rules import TermRules
 
 SUGGESTIONS_MAX: Final = 3

@@ -12,7 +12,7 @@ from projections.rooms.domain.dated_times import RoomPlacement
 from projections.rooms.domain.meeting_times import hour_texts, week_texts
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
-from projections.rooms.history import store
+from projections.rooms.history import columns
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.records import TermRoomHistory
 from projections.rooms.history.store import RequestHistory
@@ -260,7 +260,7 @@ class AllocationHistory:
         )
 
     def _allocated_rooms(self, term: str) -> list[RoomSelection]:
-        bookings = self._history.bookings(term, (store.CONFIRMED, store.CLOSED))
+        bookings = self._history.bookings(term, (columns.CONFIRMED, columns.CLOSED))
         return [self._last_rooms(each) for each in bookings if each.confirmed_seq and not each.cancelled_seq]
 
     def term_summaries(self) -> Mapping[str, TermSummary]:

@@ -6,9 +6,9 @@ from datetime import date
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.catalog import Catalog, Room, positions_in
-from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, week_mask
+from projections.rooms.domain.meeting_times import ALL_WEEKS, SLOT_MINUTES, SLOTS_A_DAY, week_mask
 from projections.rooms.domain.name_matching import name_sort_key
-from projections.rooms.domain.periods import ALL_WEEKS, Times
+from projections.rooms.domain.periods import Times
 from projections.rooms.domain.term_calendar import TermCalendar, times_within_term
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.occupancy import Occupancy

@@ -11,7 +11,8 @@ from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.placements import unchanged_meetings
 from projections.rooms.domain.term_rules import owner_of
 from projections.rooms.history.booking import Booking, BookingStep
-from projections.rooms.history.store import CONFIRMED, DENIED, RELEASED, RequestHistory
+from projections.rooms.history.columns import CONFIRMED, DENIED, RELEASED
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.denial_trace import DenialTrace, namesakes, section_keys
 from projections.rooms.queries.effects import without_ended_meetings
 from projections.rooms.queries.import_changes import section_keys_by_kind

@@ -14,8 +14,8 @@ from projections.rooms.domain.catalog import ALL_ROOMS, positions_in
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.shared_rooms import translate_room_mask
 from projections.rooms.domain.term_calendar import TermCalendar, times_within_term
-from projections.rooms.history.records import ClosureChange
-from projections.rooms.history.store import RequestHistory, TermRoomHistory
+from projections.rooms.history.records import ClosureChange, TermRoomHistory
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.placements import PlacementQuery, RoomClosure
 
 RoomsByTerm: TypeAlias = Mapping[str, AbstractSet[str]]

@@ -3,7 +3,8 @@
 from datetime import date
 
 from projections.rooms.domain.requested_dates import is_single_date
-from projections.rooms.history.store import CONFIRMED, RELEASED, RequestHistory
+from projections.rooms.history.columns import CONFIRMED, RELEASED
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_schedule import DatedSchedule, ScheduledMeeting
 from projections.rooms.queries.overview import terms_on
 from projections.rooms.queries.years import is_year

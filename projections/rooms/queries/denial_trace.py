@@ -12,7 +12,8 @@ from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import CONFIRMED, DENIED, RequestHistory
+from projections.rooms.history.columns import CONFIRMED, DENIED
+from projections.rooms.history.store import RequestHistory
 
 _IMPORTED_ID: Final = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-5[0-9a-f-]{21}")
 """Imports derive their transaction ids as UUIDs of version 5."""

@@ -7,7 +7,8 @@ from projections.rooms.domain.ended_meetings import meetings_ending_in, times_be
 from projections.rooms.domain.moment import Moment
 from projections.rooms.events import TermDated
 from projections.rooms.history.booking import BookingStep
-from projections.rooms.history.store import CONFIRMED, RequestHistory
+from projections.rooms.history.columns import CONFIRMED
+from projections.rooms.history.store import RequestHistory
 
 
 def effects_of_event(history: RequestHistory, seq: int, today: date | None = None) -> list[BookingEffect]:

@@ -5,12 +5,14 @@ from datetime import date
 from functools import cache, cached_property
 
 from es.name_validation import fold_for_search
+from projections.rooms.domain.meeting_times import is_weekly
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.domain.term_calendar import TermCalendar, is_weekly, times_within_term
+from projections.rooms.domain.term_calendar import TermCalendar, times_within_term
 from projections.rooms.events import Corrected, TermDated, TermRelisted
 from projections.rooms.history.booking import DISMISSED, Booking, BookingStep
-from projections.rooms.history.store import RequestHistory, TermRoomHistory
+from projections.rooms.history.records import TermRoomHistory
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_closures import closure_seqs_between
 from projections.rooms.queries.effects import steps_with_effect
 from projections.rooms.queries.timetable import program_names

@@ -31,7 +31,8 @@ from projections.rooms.domain.term_calendar import requested_times
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.events import OVER_CAPACITY
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import OccupiedRoom, RequestHistory, RequestParameters
+from projections.rooms.history.records import OccupiedRoom, RequestParameters
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.policies.base import PLANNED, POLICIES, POLICY_NAMES, RoomSelection
 from projections.rooms.policies.best_fit import (
     BY_FIT,

@@ -22,7 +22,8 @@ from projections.rooms.domain.placements import Placements
 from projections.rooms.domain.term_calendar import InvalidDates, Occurrence
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import CONFIRMED, DENIED, RELEASED, RequestHistory
+from projections.rooms.history.columns import CONFIRMED, DENIED, RELEASED
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.undo import (
     UndoRefused,
     build_reversal_to_state,

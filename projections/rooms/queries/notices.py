@@ -16,7 +16,8 @@ from projections.rooms.domain.periods import NEVER, Times
 from projections.rooms.domain.term_rules import REQUESTER_ROLE, owner_of
 from projections.rooms.events import is_operator
 from projections.rooms.history.booking import Booking, BookingStep
-from projections.rooms.history.store import CLOSED, CONFIRMED, DENIED, HELD, RequestHistory
+from projections.rooms.history.columns import CLOSED, CONFIRMED, DENIED, HELD
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.class_changes import (
     NEW_BOOKING_EVENTS,
     ChangedClasses,

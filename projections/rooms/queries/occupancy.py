@@ -10,7 +10,8 @@ from typing import NamedTuple
 
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.term_calendar import requested_times
-from projections.rooms.history.store import OccupiedRoom, RequestHistory, TermRoomHistory
+from projections.rooms.history.records import OccupiedRoom, TermRoomHistory
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.room_uses import RoomUse, past_uses, uses_in_other_terms
 
 

@@ -18,7 +18,8 @@ from projections.rooms.domain.requested_dates import seats_during, times_by_enro
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import CONFIRMED, DENIED, RELEASED, RequestHistory
+from projections.rooms.history.columns import CONFIRMED, DENIED, RELEASED
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.policies.best_fit import best_fit
 from projections.rooms.policies.fewest_rooms import choose_by_fit, rooms_for_headcount
 from projections.rooms.queries.availability import Availability

@@ -7,7 +7,8 @@ from projections.rooms.domain.instructors import instructors_of, taught_meetings
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.history.booking import Booking, BookingStep
-from projections.rooms.history.store import CONFIRMED, DENIED, RequestHistory
+from projections.rooms.history.columns import CONFIRMED, DENIED
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.denial_trace import DenialTrace
 
 

@@ -20,7 +20,8 @@ from projections.rooms.domain.requirements import ANY, Requirements, display_nam
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import CONFIRMED, RequestHistory
+from projections.rooms.history.columns import CONFIRMED
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.upcoming import upcoming_placements, upcoming_times
 lazy from projections.rooms.commands import PlacementChange
 

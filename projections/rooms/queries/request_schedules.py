@@ -11,7 +11,8 @@ from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import requested_times
 from projections.rooms.history.booking import Booking, BookingStep
-from projections.rooms.history.store import CLOSED, RequestHistory
+from projections.rooms.history.columns import CLOSED
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.placements import PlacementQuery, RoomClosure
 from projections.rooms.queries.room_uses import occupants
 from projections.rooms.queries.upcoming import upcoming_placements, upcoming_times

@@ -9,13 +9,8 @@ from es.name_validation import fold_for_search
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.requirements import ANY, Requirements, display_name, section_name
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import (
-    DENIED,
-    EXPIRED,
-    REJECTED,
-    RELEASED,
-    RequestHistory,
-)
+from projections.rooms.history.columns import DENIED, EXPIRED, REJECTED, RELEASED
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.request_schedules import room_ids_of
 from projections.rooms.queries.visibility import UNRESTRICTED, Reader
 

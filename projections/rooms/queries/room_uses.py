@@ -12,7 +12,8 @@ from projections.rooms.domain.periods import Times
 from projections.rooms.domain.placements import remaining_after_release
 from projections.rooms.domain.shared_rooms import translate_room_mask
 from projections.rooms.domain.term_calendar import TermCalendar, times_within_term
-from projections.rooms.history.store import OccupiedRoom, RequestHistory, TermRoomHistory
+from projections.rooms.history.records import OccupiedRoom, TermRoomHistory
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.upcoming import upcoming_times
 
 

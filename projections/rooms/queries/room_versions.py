@@ -11,7 +11,7 @@ from projections.rooms.domain.placements import Placements, selection_of
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.booking import Booking, BookingStep
-from projections.rooms.history.store import CONFIRMED
+from projections.rooms.history.columns import CONFIRMED
 from projections.rooms.policies.base import RoomSelection
 from projections.rooms.queries.upcoming import today_if_running, upcoming_times
 

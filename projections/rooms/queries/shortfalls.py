@@ -17,7 +17,9 @@ from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.taken_dates import TakenDate, may_have_taken_dates
 from projections.rooms.domain.term_calendar import InvalidDates, Occurrence
 from projections.rooms.domain.tuple_compatibility import added_fields
-from projections.rooms.history.store import CONFIRMED, HELD, OccupiedRoom, RequestHistory
+from projections.rooms.history.columns import CONFIRMED, HELD
+from projections.rooms.history.records import OccupiedRoom
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.policies.base import RoomSelection
 from projections.rooms.policies.best_fit import available_rooms, best_fit, catalog_index, rooms_suitable_for
 from projections.rooms.policies.fewest_rooms import choose_by_fit

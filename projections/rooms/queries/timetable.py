@@ -7,26 +7,28 @@ from typing import Final, NamedTuple
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import (
+    ALL_WEEKS,
     SLOT_MINUTES,
     SLOTS_A_DAY,
     Span,
     Weeks,
     has_weeks_per_meeting,
+    is_weekly,
     meetings,
     restrict_to_weeks,
     spans_of,
     weeks_in,
 )
 from projections.rooms.domain.name_matching import name_sort_key
-from projections.rooms.domain.periods import ALL_WEEKS, ALWAYS, WHOLE_DAYS, Times
+from projections.rooms.domain.periods import ALWAYS, WHOLE_DAYS, Times
 from projections.rooms.domain.requested_dates import seats_during, spans_overlapping
 from projections.rooms.domain.requirements import EVENTS_PROGRAM, Requirements, section_name
-from projections.rooms.domain.term_calendar import is_weekly
 from projections.rooms.domain.term_rules import REQUESTS_PROGRAM
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.booking import Booking
+from projections.rooms.history.columns import CLOSED, CONFIRMED, HELD
 from projections.rooms.history.records import TermRoomHistory
-from projections.rooms.history.store import CLOSED, CONFIRMED, HELD, RequestHistory
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.room_uses import occupants
 from projections.rooms.queries.upcoming import today_if_running
 

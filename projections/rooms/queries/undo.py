@@ -11,7 +11,7 @@ from projections.rooms.domain.attribution import LINK, OIDC, PROXY, Attribution
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.ended_meetings import altered_past_meetings, meetings_ending_in, times_between
-from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.meeting_times import Hours, is_weekly
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.partial_undo import keep_ended_meetings, keep_past_instructors, without_changes_during
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
@@ -24,7 +24,7 @@ from projections.rooms.domain.placements import (
     times_in_room,
 )
 from projections.rooms.domain.requested_dates import seats_during
-from projections.rooms.domain.term_calendar import InvalidDates, Occurrence, is_weekly, times_within_term
+from projections.rooms.domain.term_calendar import InvalidDates, Occurrence, times_within_term
 from projections.rooms.domain.tuple_compatibility import all_fields
 from projections.rooms.events import Amended, Corrected
 from projections.rooms.history.booking import DISMISSED, Booking, BookingStep

@@ -15,11 +15,11 @@ from projections.rooms.domain.meeting_times import (
     SLOTS_A_DAY,
     WORKING_HOURS,
     Hours,
+    is_weekly,
     slots_in_common,
 )
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times, named_weeks
 from projections.rooms.domain.requested_dates import times_by_enrollment
-from projections.rooms.domain.term_calendar import is_weekly
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.room_uses import occupants, uses_in_other_terms
 

@@ -13,8 +13,9 @@ from es.codec import Plain
 from projections.rooms.domain.catalog import Catalog, positions_in
 from projections.rooms.domain.meeting_times import (
     Hours,
+    Span,
 )
-from projections.rooms.domain.periods import ALWAYS, NEVER, Span, Times
+from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.placements import Placement, Placements
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.shared_rooms import translate_room_mask
@@ -25,7 +26,7 @@ from projections.rooms.state.allocation_index import AllocationIndex, merge_equa
 from projections.rooms.state.last_changes import LastChanges
 from projections.rooms.state.owned_requests import OwnedRequests
 from projections.rooms.state.quota_usage import Pair
-from projections.rooms.state.timetable import Timetable as Timetable
+from projections.rooms.state.timetable import Timetable
 
 _convert_to_calendar = lru_cache(maxsize=1_024)(TermCalendar.convert_to_calendar)
 

@@ -9,10 +9,12 @@ from operator import or_
 from es.codec import Plain
 from projections.rooms.domain.catalog import positions_in
 from projections.rooms.domain.meeting_times import (
+    ALL_WEEKS,
     DAYS,
     SLOTS_A_DAY,
     SLOTS_A_WEEK,
     Hours,
+    Span,
     Weeks,
     each_week,
     has_weeks_per_meeting,
@@ -20,7 +22,7 @@ from projections.rooms.domain.meeting_times import (
     slots_in_common,
     weeks_in,
 )
-from projections.rooms.domain.periods import ALL_WEEKS, Span, Times, named_weeks
+from projections.rooms.domain.periods import Times, named_weeks
 from projections.rooms.domain.term_calendar import TermCalendar, requested_times
 
 

@@ -22,12 +22,12 @@ from projections.rooms.directory.events import DIRECTORY_TYPES
 from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.catalog import ALL_ROOMS, Catalog, CatalogRows
-from projections.rooms.domain.meeting_times import Hours, weeks_in
+from projections.rooms.domain.meeting_times import Hours, is_weekly, weeks_in
 from projections.rooms.domain.name_matching import SimilarNameIndex
 from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.domain.placements import Placements, initial_placements, remaining_after_release, selection_of
 from projections.rooms.domain.requirements import ANY, Requirements
-from projections.rooms.domain.term_calendar import TermCalendar, is_weekly
+from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.term_rules import TermRules
 from projections.rooms.domain.transaction_ids import (
     ACT_KEY_PREFIX,
@@ -38,7 +38,6 @@ from projections.rooms.domain.transaction_ids import (
 )
 from projections.rooms.event_encoding import STORED_FORMS, Stamp, attribution_of, stamp_of
 from projections.rooms.policies.base import RoomSelection
-from projections.rooms.policies.base import apply_room_moves as apply_room_moves
 from projections.rooms.state import outcomes
 from projections.rooms.state.allocation_index import merge_room_masks, schedule_of, weekly_schedule
 from projections.rooms.state.holds import Hold, Holds

@@ -22,7 +22,7 @@ from nodes.rooms import principals
 from nodes.rooms.clients.concurrent_requests import RequestToSend
 from nodes.rooms.clients.faculty_connection import FacultyConnection
 from nodes.rooms.principals import OPERATOR
-from nodes.rooms.wire.schema import ProgramRequest, Res
+from nodes.rooms.wire.messages import ProgramRequest, Res
 from nodes.transport import sockets
 from nodes.transport.curve import security_of
 from ops.config.directory import config_in_force, read_process_ids

@@ -16,7 +16,7 @@ import click
 from nodes.keys.principals import Principal
 from nodes.process.histogram import LEG_BOUNDS_US, Histogram
 from nodes.rooms.direct_client import DirectClient  # type: ignore[import-untyped]
-from nodes.rooms.wire.schema import ProgramRequest, Res
+from nodes.rooms.wire.messages import ProgramRequest, Res
 from ops.config.directory import config_in_force
 from ops.rooms.services.direct_requests import send_in_order  # type: ignore[import-untyped]
 from projections.rooms.domain.attribution import COMMAND, Attribution

@@ -4,9 +4,8 @@ from unicodedata import category, is_normalized, normalize
 
 import pytest
 
-from es.name_validation import find_name_error, is_name, normalize_nfc
+from es.name_validation import TEXT_CHARS_MAX, find_name_error, is_name, normalize_nfc
 from projections.rooms.decisions.field_validation import bad_name_reason
-from projections.rooms.domain.limits import TEXT_CHARS_MAX
 
 RULE = "must be 1 to 200 printable characters without a space at either end"
 COMPOSED = "must be composed (Unicode NFC), so that identical-looking names have the same spelling"

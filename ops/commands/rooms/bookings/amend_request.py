@@ -26,7 +26,8 @@ from ops.services.bookings.change import BookingChange, plan_change
 from ops.services.outside_accounts import outside_account_notes
 from ops.text.formatting import printable_text
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import CONFIRMED, RequestHistory
+from projections.rooms.history.columns import CONFIRMED
+from projections.rooms.history.store import RequestHistory
 
 
 def amend_request(

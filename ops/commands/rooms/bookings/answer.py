@@ -9,7 +9,7 @@ import click
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.interrupts import interrupt_on_signals
 from nodes.rooms.principals import OPERATOR, Principal
-from nodes.rooms.wire.schema import Res
+from nodes.rooms.wire.messages import Res
 from ops.cluster.outage_advice import unreachable_cluster_advice
 from ops.commands.cluster.keys import parse_principal
 from ops.commands.log.command_log import local_log

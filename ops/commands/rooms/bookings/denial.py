@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from contextlib import suppress
 
-from nodes.rooms.wire.schema import ProgramRequest, Res
+from nodes.rooms.wire.messages import ProgramRequest, Res
 from ops.commands.log.command_log import local_log
 from ops.commands.terminal.abbreviations import abbreviate_ids
 from ops.commands.terminal.wrapping import terminal_width

@@ -35,7 +35,8 @@ from projections.rooms.domain.dated_times import RoomPlacement
 from projections.rooms.domain.meeting_times import has_weeks_per_meeting, hour_texts, week_texts, weeks_in
 from projections.rooms.domain.requirements import FLAT_FIELDS, Requirements
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import CONFIRMED, HELD, RequestHistory
+from projections.rooms.history.columns import CONFIRMED, HELD
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.explanations import BlockingRequest, ResultExplanation, build_explanation
 from projections.rooms.queries.request_schedules import (
     BookedTimes,

@@ -9,7 +9,7 @@ from nodes.rooms import principals
 from nodes.rooms.client.routing import key_for_primary
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.principals import OPERATOR
-from nodes.rooms.wire.schema import ProgramRequest, Res
+from nodes.rooms.wire.messages import ProgramRequest, Res
 from ops.commands.log.command_log import local_log
 from ops.commands.rooms.bookings.request_prompts import ask_yes_no
 from ops.commands.terminal.abbreviations import room_list

@@ -28,7 +28,8 @@ from ops.services.logged_settings import current_configuration
 from ops.text.formatting import printable_text
 from ops.text.output_formats import JSON, TABLE
 from projections.rooms.commands import Release
-from projections.rooms.history.store import CONFIRMED, RELEASED, RequestHistory
+from projections.rooms.history.columns import CONFIRMED, RELEASED
+from projections.rooms.history.store import RequestHistory
 
 
 @click.command()

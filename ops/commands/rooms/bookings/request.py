@@ -18,8 +18,8 @@ from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.auth_monitor import NOT_REACHED
 from nodes.rooms.clients.interrupts import interrupt_on_signals
 from nodes.rooms.clients.program_client import NOT_LET_IN, random_request
-from nodes.rooms.wire.messages import NOT_RETRIED
-from nodes.rooms.wire.schema import NOT_ACTIVE, UNKNOWN, ProgramRequest, Res, fields_of
+from nodes.rooms.wire.messages import NOT_ACTIVE, NOT_RETRIED, UNKNOWN, ProgramRequest, Res
+from nodes.rooms.wire.schema import fields_of
 from ops.cluster.outage_advice import unreachable_cluster_advice
 from ops.commands.log.command_log import local_log
 from ops.commands.rooms.bookings.request_aliases import RequestCommand

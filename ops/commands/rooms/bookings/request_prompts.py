@@ -6,7 +6,7 @@ from uuid import uuid4
 import click
 
 from nodes.rooms.clients.interrupts import interruptible
-from nodes.rooms.wire.schema import ProgramRequest, Res
+from nodes.rooms.wire.messages import ProgramRequest, Res
 from ops.commands.terminal.wrapping import echo
 from ops.text.formatting import printable_text
 from projections.rooms.commands import REPEATED, SIMILAR_NAME

@@ -2,7 +2,7 @@
 
 from es.errors import EsError
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.wire.schema import ProgramRequest, Res
+from nodes.rooms.wire.messages import ProgramRequest, Res
 from ops.commands.log.command_log import local_log
 from ops.config.cluster_options import ClusterOptions
 from ops.errors import OperationError

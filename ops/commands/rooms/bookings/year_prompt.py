@@ -4,7 +4,7 @@ import sys
 
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.principals import OPERATOR
-from nodes.rooms.wire.schema import Res
+from nodes.rooms.wire.messages import Res
 from ops.commands.log.command_log import local_log
 from ops.commands.rooms.bookings.request_prompts import ask_yes_no
 from ops.commands.terminal.wrapping import echo

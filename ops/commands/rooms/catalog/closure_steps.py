@@ -8,7 +8,8 @@ import click
 
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.interrupts import interrupt_on_signals
-from nodes.rooms.wire.schema import UNKNOWN, RegistrarAnswer, Res, TermChangeReply, fields_of
+from nodes.rooms.wire.messages import UNKNOWN, RegistrarAnswer, Res, TermChangeReply
+from nodes.rooms.wire.schema import fields_of
 from ops.commands.log.command_log import local_log
 from ops.commands.rooms.correction_submission import (
     ENGLISH,

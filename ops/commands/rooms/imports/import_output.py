@@ -11,11 +11,11 @@ from typing import Final
 import click
 
 from nodes.rooms.wire import result_message
-from nodes.rooms.wire.messages import Receipt
-from nodes.rooms.wire.schema import Res, fields_of
+from nodes.rooms.wire.messages import Receipt, Res
+from nodes.rooms.wire.schema import fields_of
 from ops.commands.terminal.output import print_json, print_table
 from ops.commands.terminal.wrapping import echo
-from ops.lists.requests import CrossListing, RequestImport
+from ops.lists.request_import import CrossListing, RequestImport
 from ops.services.imports.bulk_submit import BulkSubmission, describe_result
 from ops.services.imports.import_results import PENDING, ImportReport, RowKind, RowResult
 from ops.services.imports.preview_mismatches import MismatchCause, PreviewMismatch

@@ -53,8 +53,8 @@ from ops.errors import REFUSED, UNREACHABLE, OperationError, PrimaryUnreachable
 from ops.lists.answers.meanings import Answers
 from ops.lists.courses.sections import SkippedRow
 from ops.lists.files.tables import DecodedFile
+from ops.lists.request_import import RequestImport
 from ops.lists.request_rows import ROLES
-from ops.lists.requests import RequestImport
 from ops.log.log_source import LogOutdated
 from ops.services.bookings.new_requests import booked_times
 from ops.services.bookings.submit import FOR_WHOLE_WEEK
@@ -90,7 +90,9 @@ from projections.rooms.directory.import_answers import has_answers
 from projections.rooms.domain.meeting_times import format_hours_compactly, week_texts, weeks_in
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.planning.preview import ImportedRequest, ImportOptions, ListPreview
+from projections.rooms.planning.import_options import ImportOptions
+from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.preview_results import ListPreview
 
 COLUMNS: Final = (
     "line", "faculty", "program", "group", "classrooms", "labs", "seats", "hours", "weeks", "needs", "wishes",

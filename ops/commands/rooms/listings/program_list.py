@@ -28,7 +28,8 @@ from ops.text.translations import get_translations
 from projections.rooms.domain.catalog import LAB
 from projections.rooms.domain.meeting_times import format_hours_compactly, has_weeks_per_meeting
 from projections.rooms.domain.name_matching import SimilarNameIndex
-from projections.rooms.history.store import DENIED, RequestHistory
+from projections.rooms.history.columns import DENIED
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.placements import PlacedSection, PlacementQuery
 from projections.rooms.queries.room_status import RoomStatusQuery
 

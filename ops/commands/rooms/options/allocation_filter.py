@@ -6,10 +6,10 @@ from typing import Any
 
 import click
 
+from es.name_validation import ID_MAX
 from ops.commands.rooms.options.viewed_day import whole_term_option
 from ops.commands.terminal.options import NAME
 from ops.services.listings import AllocationFilter
-from projections.rooms.domain.limits import ID_MAX
 
 _OPTIONS = (
     click.option("--term", type=NAME, help="Only this term."),

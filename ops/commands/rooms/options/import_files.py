@@ -37,7 +37,7 @@ from ops.lists.tables.table_detection import ALL_SHEETS
 from ops.services.logged_settings import current_configuration
 from ops.text.formatting import format_count, printable_text
 from projections.rooms.domain.catalog import CLASSROOM, KINDS, LAB, Room
-lazy from ops.lists.requests import RequestImport
+lazy from ops.lists.request_import import RequestImport
 
 _REMEDIES: Final = {
     "hidden": "unhide the rows to include them",

@@ -16,7 +16,7 @@ from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions
 from ops.errors import REFUSED, OperationError
 from ops.lists.files.tables import read_candidate_tables
-from ops.lists.requests import RequestImport
+from ops.lists.request_import import RequestImport
 from ops.services.imports.new_faculties import FacultyOffer, plan_new_faculties
 from ops.services.server_requests import send_directory_change
 from ops.text.formatting import format_count, printable_text

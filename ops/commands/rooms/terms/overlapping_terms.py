@@ -8,7 +8,7 @@ from nodes.config.cluster import ClusterConfig, ConfigError
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.configured_machine import configured_calendars
 from nodes.rooms.principals import Principal
-from nodes.rooms.wire.schema import OpenRequest, Res
+from nodes.rooms.wire.messages import OpenRequest, Res
 from ops.commands.log.command_log import local_log
 from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions

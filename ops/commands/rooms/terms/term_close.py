@@ -6,7 +6,7 @@ import click
 
 from es.errors import LogError
 from nodes.rooms.principals import Principal
-from nodes.rooms.wire.schema import CloseRequest
+from nodes.rooms.wire.messages import CloseRequest
 from ops.commands.log.command_log import local_log
 from ops.commands.rooms.operator_requests import (
     ReplyOptions,

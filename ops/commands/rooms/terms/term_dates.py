@@ -8,7 +8,7 @@ import click
 
 from nodes.rooms.configured_machine import configured_calendars
 from nodes.rooms.principals import Principal
-from nodes.rooms.wire.schema import Receipt
+from nodes.rooms.wire.messages import Receipt
 from ops.commands.log.command_log import local_log
 from ops.commands.log.queries import listed_history
 from ops.commands.rooms.correction_submission import (

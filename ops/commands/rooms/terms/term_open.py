@@ -8,7 +8,7 @@ import click
 
 from es.name_validation import normalize_nfc
 from nodes.rooms.principals import Principal
-from nodes.rooms.wire.schema import Receipt
+from nodes.rooms.wire.messages import Receipt
 from ops.commands.log.command_log import local_log
 from ops.commands.rooms.operator_requests import (
     ReplyDetails,

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.principals import Principal
-from nodes.rooms.wire.schema import Receipt, Res
+from nodes.rooms.wire.messages import Receipt, Res
 from ops.commands.terminal.wrapping import echo
 from ops.config.time_zone import today
 from ops.errors import OperationError

@@ -27,7 +27,7 @@ from projections.rooms.domain.meeting_times import hour_texts, week_texts
 from projections.rooms.domain.requirements import dated_span_text
 from projections.rooms.domain.term_rules import DECLINED
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import CLOSED, CONFIRMED, HELD
+from projections.rooms.history.columns import CLOSED, CONFIRMED, HELD
 from projections.rooms.queries.request_schedules import room_ids_of
 from projections.rooms.queries.requests import search_bookings
 

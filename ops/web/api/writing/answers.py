@@ -8,7 +8,7 @@ import msgspec
 from msgspec import Meta
 
 from es.name_validation import normalize_nfc
-from nodes.rooms.wire.schema import Res
+from nodes.rooms.wire.messages import Res
 from ops.services.bookings.hold import plan_hold_answer
 from ops.services.bookings.room_requests import (
     APPROVED_NOT_MOVED,

@@ -13,7 +13,7 @@ from msgspec import Meta
 from es.name_validation import TEXT_CHARS_MAX, normalize_nfc
 from nodes.rooms import wire
 from nodes.rooms.clients.operator_client import correction_request, payload_of
-from nodes.rooms.wire.schema import DroppedMessage, InvalidMessage, Res, TermChangeReply
+from nodes.rooms.wire.messages import DroppedMessage, InvalidMessage, Res, TermChangeReply
 from ops.config.time_zone import today
 from ops.services.bookings import correct, times
 from ops.services.bookings.attempts import Attempt
@@ -45,17 +45,11 @@ from ops.web.api.writing.previews import preview_command
 from ops.web.api.writing.replies import plain_reason, require_result, wait_until_readable
 from ops.web.api.writing.scope_fields import FirstDay, LastDay, OneDay, WholeTerm
 from projections.rooms import commands
-from projections.rooms.commands import (
-    CONFLICT,
-    NO_SUCH_ROOM,
-    Change,
-    PlacementChange,
-    TermChangeResult,
-)
-from projections.rooms.decisions.requested_changes import PLACEMENT_CHANGES_MAX
+from projections.rooms.commands import CONFLICT, Change, PlacementChange, TermChangeResult
 from projections.rooms.domain.attribution import Attribution
-from projections.rooms.domain.limits import ROOMS_MAX
+from projections.rooms.domain.limits import PLACEMENT_CHANGES_MAX, ROOMS_MAX
 from projections.rooms.domain.meeting_times import Hours, hour_texts, week_texts
+from projections.rooms.domain.requirements import NO_SUCH_ROOM
 
 _Text = Annotated[str, Meta(max_length=TEXT_CHARS_MAX)]
 _Rooms = Annotated[tuple[Name, ...], Meta(max_length=ROOMS_MAX)]

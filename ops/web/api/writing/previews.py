@@ -2,7 +2,7 @@
 
 from starlette.concurrency import run_in_threadpool
 
-from nodes.rooms.wire.schema import Res
+from nodes.rooms.wire.messages import Res
 from ops.services.bookings.correction_effects import BookingCommand, DryRunResult
 from ops.web.actions.dry_runs import dry_run_in_child
 from ops.web.api.handler_context import ApiContext

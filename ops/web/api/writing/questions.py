@@ -7,7 +7,7 @@ from msgspec import Meta
 
 from es.name_validation import normalize_nfc
 from nodes.rooms.clients.operator_client import correction_request
-from nodes.rooms.wire.schema import TermChangeReply
+from nodes.rooms.wire.messages import TermChangeReply
 from ops.config.time_zone import current_moment
 from ops.services.imports.question_records import Settlement, build_settlement
 from ops.services.imports.questions import StaleAnswer, attempt_to_answer, plan_answer

@@ -8,7 +8,7 @@ from msgspec import Meta
 
 from es.name_validation import normalize_nfc
 from nodes.rooms import principals
-from nodes.rooms.wire.schema import Res, TermChangeReply
+from nodes.rooms.wire.messages import Res, TermChangeReply
 from ops.config.time_zone import today
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.correction_effects import applied_effects

@@ -10,7 +10,7 @@ from msgspec import UNSET, Meta, UnsetType
 from es.name_validation import normalize_nfc
 from nodes.rooms import principals
 from nodes.rooms.configured_machine import configured_calendars
-from nodes.rooms.wire.schema import Res
+from nodes.rooms.wire.messages import Res
 from ops.config.time_zone import utc_datetime
 from ops.services.bookings.book import NewBooking, ended_term_warning, plan_booking, resolve_term
 from ops.services.bookings.hold import plan_hold
@@ -46,7 +46,7 @@ from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.limits import HOLD_MS_MAX, ROOMS_PER_REQUEST_MAX
 from projections.rooms.domain.requirements import dated_span_text
 from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.history import store
+from projections.rooms.history import columns
 from projections.rooms.history.booking import Booking
 
 _Count = Annotated[int, Meta(ge=0, le=ROOMS_PER_REQUEST_MAX)]
@@ -201,7 +201,7 @@ def awaits_answer(api: ApiContext, faculty_id: int, transaction_id: str) -> bool
     """Return whether rooms are held for a person's answer, rather than briefly for the faculty's."""
     history = api.history
     return api.config.timing.ack_timeout_ms != HOLD_MS_MAX and any(
-        booking.state == store.HELD and booking.parameters.hold_ms == HOLD_MS_MAX
+        booking.state == columns.HELD and booking.parameters.hold_ms == HOLD_MS_MAX
         for booking in history.bookings_with_id(transaction_id, faculty_id)
     )
 
@@ -251,7 +251,7 @@ async def build_request_result(call: Call, faculty_id: int, response: Res) -> Re
     bookings = api.history.bookings_with_id(response.transaction_id, faculty_id)
     booking = bookings[-1] if bookings else None
     term = booking.term.name if booking else None
-    if response.status == ACCEPTED and booking and booking.reported_state == store.RELEASED:
+    if response.status == ACCEPTED and booking and booking.reported_state == columns.RELEASED:
         # The servers repeat the first result, which names rooms that others may have by now.
         return RequestResult(
             response.transaction_id,

@@ -8,11 +8,11 @@ from collections.abc import Collection, Sequence
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.planning.connected_groups import connected_groups
 from projections.rooms.planning.matching.comparison_results import Conflict, RowComparison
+from projections.rooms.planning.matching.list_row import ListRow
 from projections.rooms.planning.matching.regrouping import Exchange
 from projections.rooms.planning.matching.row_changes import ROOM
 from projections.rooms.planning.matching.row_comparer import RowComparer
 from projections.rooms.planning.matching.row_merger import RowMerger
-from projections.rooms.planning.matching.row_pairing import ListRow
 from projections.rooms.planning.row_dates import is_over
 from projections.rooms.planning.term_bookings import (
     TermBooking,

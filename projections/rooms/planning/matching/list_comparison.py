@@ -13,8 +13,7 @@ from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.planning.import_options import ImportOptions, ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.matching.answers import RowAnswers
-from projections.rooms.planning.matching.comparison_results import Conflict as Conflict
-from projections.rooms.planning.matching.comparison_results import RowComparison as RowComparison
+from projections.rooms.planning.matching.comparison_results import Conflict, RowComparison
 from projections.rooms.planning.matching.continued_bookings import ListedMeetings
 from projections.rooms.planning.matching.cross_listed_rows import row_of_booking, without_members
 from projections.rooms.planning.matching.edited_parts import EditedParts
@@ -22,6 +21,7 @@ from projections.rooms.planning.matching.exchanges import ExchangeFinder
 from projections.rooms.planning.matching.last_meetings import pair_last_rows
 from projections.rooms.planning.matching.list_coverage import ListCoverage
 from projections.rooms.planning.matching.list_kinds import ListKind
+from projections.rooms.planning.matching.list_row import ListRow
 from projections.rooms.planning.matching.meeting_edits import MeetingEdits, is_booked_by_date
 from projections.rooms.planning.matching.moved_meetings import MovedMeetingMatcher
 from projections.rooms.planning.matching.regrouping import Exchange, Section, sections_of
@@ -30,7 +30,7 @@ from projections.rooms.planning.matching.row_comparer import RowComparer
 from projections.rooms.planning.matching.row_identity import RowIds
 from projections.rooms.planning.matching.row_kinds import RowKinds
 from projections.rooms.planning.matching.row_merger import RowMerger
-from projections.rooms.planning.matching.row_pairing import ListRow, RowPairing
+from projections.rooms.planning.matching.row_pairing import RowPairing
 from projections.rooms.planning.matching.section_spelling import with_known_spellings
 from projections.rooms.planning.matching.unfinished_bookings import find_unfinished_bookings
 from projections.rooms.planning.matching.untimed_rows import pair_reinterpreted_rows, untimed_keys, untimed_request

@@ -9,10 +9,7 @@ from projections.rooms.domain.origin import MEANS_WEEKS
 from projections.rooms.planning.matching.changed_meanings import (
     have_same_hours,
 )
-from projections.rooms.planning.matching.list_row import ListRow as ListRow
-from projections.rooms.planning.matching.list_row import is_same_activity
-from projections.rooms.planning.matching.list_row import room_kind as room_kind
-from projections.rooms.planning.matching.list_row import section_key as section_key
+from projections.rooms.planning.matching.list_row import ListRow, is_same_activity, room_kind, section_key
 from projections.rooms.planning.matching.misread_rows import (
     pair_exams_without_dates,
     pair_misread_names,

@@ -31,8 +31,6 @@ from projections.rooms.policies.other_times import OtherTime, TeachingHours
 from projections.rooms.state.term import Term
 from projections.rooms.state.write_model import WriteModel
 
-__all__ = ["Cause", "FullSlot", "Move", "OtherTime", "Phase", "Plan", "Progress", "Section", "Unassigned", "plan_rooms"]
-
 _NamedRooms = Mapping[int | tuple[int, str], str]
 
 

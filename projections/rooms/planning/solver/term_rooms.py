@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from itertools import chain
 from typing import NamedTuple
 
-from projections.rooms.decisions.corrections import FreeRooms
+from projections.rooms.decisions.scratch_occupancy import FreeRooms
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.headcount import uses_headcount
 from projections.rooms.domain.meeting_times import Hours, is_weekly, spans_of

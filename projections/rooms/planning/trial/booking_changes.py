@@ -17,7 +17,8 @@ from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
 from projections.rooms.planning.import_options import ImportOptions
-from projections.rooms.planning.matching.list_comparison import Conflict, ListComparison
+from projections.rooms.planning.matching.comparison_results import Conflict
+from projections.rooms.planning.matching.list_comparison import ListComparison
 from projections.rooms.planning.matching.row_changes import FACULTY, ROOM, ROOMS, TIMES, FieldChange
 from projections.rooms.planning.preview_results import ListPreview, PreviewRow, ReplacementStep, RowsByIndex
 from projections.rooms.planning.term_bookings import MeetingsByBooking, SupersededAllocation

@@ -5,6 +5,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, Final
 
 from es.machine import Accepted, Decision, ReadResult
+from es.name_validation import ID_MAX
 from projections.rooms.commands import (
     Amendment,
     Answer,
@@ -17,12 +18,12 @@ from projections.rooms.commands import (
     Reserve,
     Result,
 )
+from projections.rooms.decisions.booking_states import booking_from_state
 from projections.rooms.decisions.read_position import bookings_named_by
 from projections.rooms.decisions.results import result_of
 from projections.rooms.decisions.retries import without_past_rooms
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.effects import BookingState
-from projections.rooms.domain.limits import ID_MAX
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.name_matching import SimilarNameIndex
 from projections.rooms.domain.requirements import ANY, Requirements
@@ -31,7 +32,6 @@ from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.event_encoding import event_of, with_attribution
 from projections.rooms.events import Reinstated, faculty_actor
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.planning.correction_preview import booking_from_state
 from projections.rooms.planning.import_ids import derive_next_id
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.state.outcomes import TransactionOutcome

@@ -11,9 +11,10 @@ from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.periods import NEVER, Times, union
 from projections.rooms.domain.requested_dates import resolve_dates, span_on_date
+from projections.rooms.domain.taken_dates import TakenDate
 from projections.rooms.domain.term_calendar import InvalidDates, Occurrence
 from projections.rooms.domain.transaction_ids import request_id_of
-from projections.rooms.planning.preview_results import PreviewRow, RowsByIndex, TakenDate
+from projections.rooms.planning.preview_results import PreviewRow, RowsByIndex
 from projections.rooms.planning.trial.dry_run import DryRun, requirements_to_send
 from projections.rooms.planning.trial.taken_dates import best_nearly_free_room, room_of_meeting, usual_room_of
 from projections.rooms.state.term import Term

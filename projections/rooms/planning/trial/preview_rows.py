@@ -17,7 +17,8 @@ from projections.rooms.planning.borrowed_meetings import find_borrowed_times, ro
 from projections.rooms.planning.import_ids import derive_next_id
 from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.planning.imported_request import ImportedRequest
-from projections.rooms.planning.matching.list_comparison import ListComparison, RowComparison
+from projections.rooms.planning.matching.comparison_results import RowComparison
+from projections.rooms.planning.matching.list_comparison import ListComparison
 from projections.rooms.planning.matching.row_changes import FACULTY, FieldChange
 from projections.rooms.planning.preview_results import PreviewRow, RowsByIndex, UnlistedMember, UnpairedBooking
 from projections.rooms.planning.row_dates import limit_row_from_today

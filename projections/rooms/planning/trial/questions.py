@@ -19,7 +19,8 @@ from projections.rooms.planning.matching.answers import (
     listed_values,
     row_digest,
 )
-from projections.rooms.planning.matching.list_comparison import Conflict, ListComparison
+from projections.rooms.planning.matching.comparison_results import Conflict
+from projections.rooms.planning.matching.list_comparison import ListComparison
 from projections.rooms.planning.matching.list_row import ListRow
 from projections.rooms.planning.matching.row_changes import DATES, FACULTY, HOURS, NEEDS, ROOM, ROOMS, SEATS, SECTIONS
 from projections.rooms.planning.preview_results import ListPreview, PreviewRow, RowQuestion

@@ -14,7 +14,7 @@ from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import display_name
 from projections.rooms.domain.term_calendar import InvalidDates
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
-from projections.rooms.planning.matching.list_comparison import Conflict
+from projections.rooms.planning.matching.comparison_results import Conflict
 from projections.rooms.planning.preview_results import PreviewRow, RowsByIndex, UnpairedBooking
 from projections.rooms.planning.term_bookings import ImportHistory, Outcomes
 from projections.rooms.planning.trial.dry_run import DryRun

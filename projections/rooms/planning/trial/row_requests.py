@@ -16,7 +16,7 @@ from projections.rooms.planning.preview_results import (
     PreviewRow,
     RowsByIndex,
 )
-from projections.rooms.planning.solver.planner import Plan, Section
+from projections.rooms.planning.solver.plan_types import Plan, Section
 from projections.rooms.planning.trial.dry_run import DryRun
 from projections.rooms.planning.trial.kept_rooms import is_suitable
 from projections.rooms.planning.trial.room_details import count_crowded

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from es.codec import decode_batch
 from es.errors import RemoteProtocolError
-from es.limits import CHECKPOINT_BYTES_MAX, FETCH_BATCHES_MAX, MEMBERS_MAX
+from es.limits import CHECKPOINT_BYTES_MAX, FETCH_BATCHES_MAX, MEMBERS_MAX, NAME_CHARS_MAX
 from es.log.base import NodeIdentity
 from es.log.memory import MemoryLog
 from es.log.signed_checkpoint import decode as decode_checkpoint
@@ -19,7 +19,6 @@ from es.replication.data_node import DataNode
 from es.replication.effects import SendMessage
 from es.replication.messages import (
     LIFE_CHARS_MAX,
-    NAME_CHARS_MAX,
     NUMBER_END,
     Ack,
     Batches,

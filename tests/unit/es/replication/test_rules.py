@@ -6,7 +6,6 @@ from es.codec import Batch, BatchBuilder, encode_batch
 from es.log.base import NodeIdentity
 from es.log.memory import MemoryLog
 from es.replication.backup import FOLLOWED_BATCHES_MAX
-from es.replication.data_node import PROPOSED, REGISTER
 from es.replication.effects import WITNESS, Halt
 from es.replication.events import EpochStarted, OutageExtended, decode_event, encode_event
 from es.replication.messages import (
@@ -26,6 +25,7 @@ from es.replication.messages import (
     RolledBack,
     unpack_register,
 )
+from es.replication.metadata_keys import PROPOSED, REGISTER
 from es.replication.role_transitions import Role
 from es.testing.example_ledger import Credit, Credited, Ledger, ReadTotal
 from tests.unit.es.replication.driver import (

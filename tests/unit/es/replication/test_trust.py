@@ -26,7 +26,7 @@ from es.replication.messages import (
     Registered,
     RolledBack,
 )
-from es.replication.primary import DISKS_HEARD_MAX, MEMBERS_HEARD_MAX
+from es.replication.progress import DISKS_HEARD_MAX, MEMBERS_HEARD_MAX
 from es.replication.role_transitions import Role
 from es.testing.example_ledger import Credit, Credited, ReadTotal
 from tests.unit.es.replication.driver import CLUSTER, TIMING, A, B, Driver, answers_by_waiter, register

@@ -15,8 +15,9 @@ from es.replication.messages import (
     Register,
     Registered,
 )
+from es.replication.rebuild import rebuild_register
 from es.replication.timing import Timing
-from es.replication.witness import RECENT_SAVE_US, SaveRegister, SendReply, Witness, WitnessEffect, rebuild_register
+from es.replication.witness import RECENT_SAVE_US, SaveRegister, SendReply, Witness, WitnessEffect
 
 TIMING = Timing()
 NAMES = ("a", "b")

@@ -15,10 +15,10 @@ from hypothesis import strategies as st
 from zmq.utils import z85
 
 from nodes.keys.file_permissions import check_directory_trusted
+from nodes.keys.key_file import KeysError
 from nodes.keys.key_management import create_missing_keys
 from nodes.keys.public_keys import (
     ALLOWED_FILES_MAX,
-    KeysError,
     SecretKeys,
     add_to_allow_list,
     allowed_directory,

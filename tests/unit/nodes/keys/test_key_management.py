@@ -12,10 +12,10 @@ import pytest
 
 from nodes.config.cluster import ClusterConfig, single_host_config
 from nodes.keys.allow_list import AllowList
+from nodes.keys.key_file import KeysError
 from nodes.keys.key_management import allow_key, make_keys, revoke_keys, rotate_keys
 from nodes.keys.keys_lock import lock_key_directory
 from nodes.keys.public_keys import (
-    KeysError,
     add_to_allow_list,
     allowed_directory,
     is_principal_revoked,

@@ -2,7 +2,8 @@ import pytest
 
 from nodes.keys import principals
 from nodes.rooms.principals import KINDS, principal, server
-from nodes.transport.authorization import HEARTBEATS, REQUESTS, RolePermissions
+from nodes.transport.authorization import REQUESTS, RolePermissions
+from nodes.transport.listener_names import HEARTBEATS
 
 GOOD = (
     "server:a",

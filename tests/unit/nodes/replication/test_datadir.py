@@ -10,8 +10,8 @@ from es.errors import LogDamaged, LogInUse, WrongCluster
 from es.log.base import LogWrite
 from es.log.directory_lock import DirectoryLock
 from es.log.lmdb_log import LmdbLog
-from es.replication.data_node import PROPOSED, REGISTER
 from es.replication.messages import Member, Register, unpack_register
+from es.replication.metadata_keys import PROPOSED, REGISTER
 from nodes.config.cluster import ClusterConfig, single_host_config
 from nodes.replication import witness_state_file
 from nodes.replication.datadir import (

@@ -8,8 +8,8 @@ import pytest
 
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
-from es.replication.data_node import REGISTER
 from es.replication.messages import ENGINE, Member, Register
+from es.replication.metadata_keys import REGISTER
 from nodes.config.cluster import ConfigError, single_host_config
 from nodes.config.jetstream import JetStreamConfig
 from nodes.replication.datadir import create_data_directories, open_log, register_path

@@ -16,10 +16,11 @@ from nodes.replication.application import ApplicationFrontend
 from nodes.replication.application_failures import FailureReporter
 from nodes.replication.frontend_guard import STUCK_US, FrontendGuard
 from nodes.rooms.permissions import ROLES
-from nodes.transport import authorization, sockets
+from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.curve import NoSecurity
 from nodes.transport.listener import Listener
+from nodes.transport.listener_names import REQUESTS
 from tests.unit.nodes.simulated_server import SimulatedServers
 from tests.waiting import WITHIN_S
 
@@ -71,7 +72,7 @@ def receive(front, guard):
     context, loop = sockets.context(), Loop()
     authenticator = Authenticator(NoSecurity(), loop, context, ROLES)
     router = sockets.bind_request_router(context, "tcp://127.0.0.1:*", NoSecurity())
-    front.door = Listener(authorization.REQUESTS, router, authenticator, loop, context, guard.on_ready)
+    front.door = Listener(REQUESTS, router, authenticator, loop, context, guard.on_ready)
     client = context.socket(zmq.DEALER)
     client.connect(sockets.bound_endpoint(router))
 

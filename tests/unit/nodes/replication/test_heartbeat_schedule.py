@@ -7,7 +7,7 @@ from es.replication.timing import IDLE_AFTER_US
 from nodes.replication.heartbeat_format import ServerHeartbeat, decode_node_heartbeat
 from nodes.replication.heartbeat_schedule import ALIVE_US, HeartbeatSchedule
 from projections.rooms.commands import RaiseAlert
-from projections.rooms.machine import NAME
+from projections.rooms.events import NAME
 from tests.unit.nodes.simulated_server import SimulatedServers
 
 ENDPOINT = "tcp://127.0.0.1:5555"

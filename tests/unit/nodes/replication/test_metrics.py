@@ -11,13 +11,13 @@ from es.replication import events
 from es.replication.clock_reading import ClockReading
 from es.replication.data_node import NODE_WHYS
 from es.replication.effects import RoleChanged
-from es.replication.primary import InFlightBatch
+from es.replication.progress import InFlightBatch
 from es.replication.role_transitions import Role
 from nodes.process.histogram import BATCH_BOUNDS, Histogram
 from nodes.replication.metrics import ReplicaMetrics
 from nodes.replication.recent_failovers import EXPORTED_FOR_US, FAILOVERS_MAX, RecentFailovers
-from projections.rooms import machine
 from projections.rooms.commands import Reserve
+from projections.rooms.events import NAME
 from tests.unit.nodes.simulated_server import SimulatedServers
 
 SOL = Reserve("t1", 3, "Ingeniería", 1, "Sistemas", "2026-1", 2, 1)
@@ -96,7 +96,7 @@ def test_backup_lag_is_measured_from_when_it_was_last_caught_up(servers: Simulat
 
 def test_commit_latency_batch_size_and_fsync_time_are_observed(servers: SimulatedServers, tmp_path: Path) -> None:
     scraped = ScrapedMetrics(servers, "a", tmp_path)
-    servers.run(lambda: servers.replica("a").submit("waiter", machine.NAME, SOL, servers.now))
+    servers.run(lambda: servers.replica("a").submit("waiter", NAME, SOL, servers.now))
     for answers in servers.answers:
         assert 0 <= servers.now.boot_us - answers.sealed_us <= 100_000, "within the simulated 100 ms"
         scraped.metrics.on_answers(answers, ClockReading(answers.sealed_us + 1_200, 0))
@@ -124,7 +124,7 @@ def test_failover_duration_is_exported_by_phase(servers: SimulatedServers, tmp_p
     assert scraped.value("rsm_failover_seconds_count", phase="first_reply") == 0
     assert scraped["rsm_role_changed_timestamp_seconds"] == 90
 
-    servers.cluster.request("b", "waiter", machine.NAME, SOL)
+    servers.cluster.request("b", "waiter", NAME, SOL)
     servers.cluster.run_for(100_000)
     requested_us = promotion.began_us + 44_000_000  # the idle time before the request does not count
     answers = replace(servers.answers[-1], sealed_us=requested_us)

@@ -13,13 +13,14 @@ from es.replication.effects import WITNESS, EmitBeacon, SendMessage
 from es.replication.messages import Ack, Beacon, Leaving, Member, Message, Mismatch, Register, pack, unpack
 from nodes.config.cluster import single_host_config
 from nodes.keys import principals
-from nodes.process.loop import Loop
+from nodes.process.loop import Loop, Socket
 from nodes.process.loop import drain as sockets_drain
 from nodes.replication.peer_links import PeerLinks
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
-from nodes.transport.authorization import NODES_ALONE, REPAIR, may_reply
+from nodes.transport.authorization import NODES_ALONE, may_reply
 from nodes.transport.curve import OPEN
+from nodes.transport.listener_names import REPAIR
 from ops.lab.scratch_directory import find_free_base_port
 
 REGISTER = Register("c", 1, Member("a", "a1"), (Member("a", "a1"),), 1)
@@ -60,7 +61,7 @@ def test_beacon_is_timestamped_with_a_clock_reading_taken_after_receiving_it(
     links = {name: PeerLinks(config, config.server(name), loop, context, authenticator, inbox) for name in "ab"}
     drained_at: list[int] = []
 
-    def drain(socket: sockets.Socket) -> list[list[bytes]]:
+    def drain(socket: Socket) -> list[list[bytes]]:
         drained_at.append(next(readings))
         return sockets_drain(socket)
 

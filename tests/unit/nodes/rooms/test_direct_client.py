@@ -18,7 +18,7 @@ from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.auth_monitor import NOT_REACHED
 from nodes.rooms.clients.program_client import THERE_WITHIN_US
 from nodes.rooms.principals import OPERATOR
-from nodes.rooms.wire.schema import ProgramRequest, Receipt, ReleaseRequest, Res
+from nodes.rooms.wire.messages import ProgramRequest, Receipt, ReleaseRequest, Res
 from nodes.transport import sockets
 from nodes.transport.curve import OPEN
 from nodes.transport.encoding import Encoding

@@ -9,7 +9,7 @@ from nodes.keys.principals import Principal
 from nodes.process.loop import Loop
 from nodes.rooms import wire
 from nodes.rooms.permissions import ROLES
-from nodes.rooms.wire.schema import Res
+from nodes.rooms.wire.messages import Res
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.curve import CurveSecurity

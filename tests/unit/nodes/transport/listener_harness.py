@@ -8,16 +8,16 @@ import zmq
 from es.replication.clock_reading import ClockReading
 from nodes.keys.public_keys import add_to_allow_list, new_keys
 from nodes.keys.secret_keys import save_secret
-from nodes.process.loop import Loop
+from nodes.process.loop import Loop, Socket
 from nodes.rooms import principals
 from nodes.rooms.permissions import ROLES
 from nodes.rooms.principals import Principal
-from nodes.transport import authorization, sockets
+from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.connection_limits import ConnectionLimits
 from nodes.transport.curve import OPEN, CurveSecurity
 from nodes.transport.listener import Listener, PeerSession, ReceivedMessage
-from nodes.transport.sockets import Socket
+from nodes.transport.listener_names import REPAIR, REQUESTS
 
 SERVER = principals.server("a")
 FACULTY = principals.faculty(3)
@@ -49,7 +49,7 @@ class ListenerHarness:
         *,
         security: bool = True,
         has_authenticator: bool = True,
-        listener_name: str = authorization.REQUESTS,
+        listener_name: str = REQUESTS,
         limits: ConnectionLimits | None = None,
     ) -> None:
         self.keys, self.listener_name = keys, listener_name
@@ -63,8 +63,8 @@ class ListenerHarness:
         )
         self.idle = Idle(self.authenticator)
         listen = {
-            authorization.REQUESTS: sockets.bind_request_router,
-            authorization.REPAIR: sockets.bind_repair_router,
+            REQUESTS: sockets.bind_request_router,
+            REPAIR: sockets.bind_repair_router,
         }[listener_name]
         router = listen(self.context, "tcp://127.0.0.1:*", self.security)
         self.endpoint = sockets.bound_endpoint(router)

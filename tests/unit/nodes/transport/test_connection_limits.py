@@ -5,7 +5,6 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from nodes.rooms.permissions import PROGRAMS
-from nodes.transport import authorization
 from nodes.transport.connection_limits import (
     NEW_US,
     OWN_DESCRIPTORS,
@@ -16,13 +15,14 @@ from nodes.transport.connection_limits import (
     default_limits,
     limits_for_descriptor_count,
 )
+from nodes.transport.listener_names import BATCHES, BEACONS, HEARTBEATS, REPAIR, REQUESTS, WITNESS
 
 SERVER_LISTENERS = (
-    authorization.REQUESTS,
-    authorization.HEARTBEATS,
-    authorization.BATCHES,
-    authorization.BEACONS,
-    authorization.REPAIR,
+    REQUESTS,
+    HEARTBEATS,
+    BATCHES,
+    BEACONS,
+    REPAIR,
 )
 KEYS = "abc"
 
@@ -118,7 +118,7 @@ def test_client_listeners_share_the_remainder_if_descriptors_are_scarce() -> Non
     assert all(min(limit) > 0 for limit in limits.values())
 
 
-@pytest.mark.parametrize("listener_names", [SERVER_LISTENERS, (authorization.WITNESS,), (PROGRAMS,)], ids=len)
+@pytest.mark.parametrize("listener_names", [SERVER_LISTENERS, (WITNESS,), (PROGRAMS,)], ids=len)
 def test_too_few_descriptors_raise_an_error_with_the_number_needed(listener_names: tuple[str, ...]) -> None:
     with pytest.raises(TooFewDescriptors, match=r"open file limit is 768, but this process needs (\d+)") as raised:
         limits_for_descriptor_count(768 - 256, listener_names)

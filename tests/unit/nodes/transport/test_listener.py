@@ -13,12 +13,13 @@ from structlog.testing import capture_logs
 
 from es.replication.clock_reading import ClockReading
 from nodes.keys.public_keys import new_keys, remove_from_allow_list
+from nodes.process.loop import Socket
 from nodes.rooms import principals
 from nodes.rooms.principals import Principal
-from nodes.transport import authorization, rejection_log, sockets, zap_handler
+from nodes.transport import rejection_log, sockets, zap_handler
 from nodes.transport.curve import CurveSecurity
 from nodes.transport.listener import PEER_GONE, PeerSession
-from nodes.transport.sockets import Socket
+from nodes.transport.listener_names import REPAIR
 from nodes.transport.tcp_inspection import UNKNOWN_ADDRESS, address_of
 from tests.unit.nodes.transport.listener_harness import FACULTY, NAMES, OTHER, PROGRAM, SERVER, ListenerHarness
 
@@ -68,7 +69,7 @@ def test_messages_on_one_connection_share_a_session(harness: ListenerHarness) ->
 @pytest.fixture
 def repair_harness(tmp_path: Path) -> Iterator[ListenerHarness]:
     """A server's repair listener, to which other servers connect."""
-    harness = ListenerHarness(tmp_path, listener_name=authorization.REPAIR)
+    harness = ListenerHarness(tmp_path, listener_name=REPAIR)
     yield harness
     harness.close()
 

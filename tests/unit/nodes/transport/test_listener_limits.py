@@ -12,10 +12,11 @@ from threading import Thread
 import pytest
 import zmq
 
-from nodes.transport import authorization, rejection_log, sockets, unread_data_limit
+from nodes.transport import rejection_log, sockets, unread_data_limit
 from nodes.transport.connection_limits import ConnectionLimits
 from nodes.transport.curve import OPEN, CurveSecurity
 from nodes.transport.listener import PARTS_SKIPPED_MAX, Listener
+from nodes.transport.listener_names import HEARTBEATS
 from nodes.transport.sockets import MESSAGE_BYTES_MAX
 from nodes.transport.tcp_inspection import received_bytes
 from nodes.transport.unread_data_limit import (
@@ -190,7 +191,7 @@ def test_subscription_flood_is_disconnected_while_other_subscribers_continue(mak
     """libzmq stores every subscription, and keeps reading them in a single call for as long as they arrive."""
     harness = make_harness(security=False)
     pub = sockets.bind_heartbeat_publisher(harness.context, "tcp://127.0.0.1:*", OPEN)
-    heartbeat_listener = Listener(authorization.HEARTBEATS, pub, harness.authenticator, harness.loop, harness.context)
+    heartbeat_listener = Listener(HEARTBEATS, pub, harness.authenticator, harness.loop, harness.context)
     endpoint = sockets.bound_endpoint(pub)
     subscriber = harness.track(sockets.subscribe_to_heartbeats(harness._client_context, endpoint, b"", SERVER, OPEN))
 
@@ -201,7 +202,7 @@ def test_subscription_flood_is_disconnected_while_other_subscribers_continue(mak
 
     attacker = Thread(target=flood)
     attacker.start()
-    harness.turn_until(lambda: rejection_log.OVERRUN in refused_at(harness, authorization.HEARTBEATS))
+    harness.turn_until(lambda: rejection_log.OVERRUN in refused_at(harness, HEARTBEATS))
     attacker.join()
 
     def is_received() -> int:
@@ -209,7 +210,7 @@ def test_subscription_flood_is_disconnected_while_other_subscribers_continue(mak
         return subscriber.poll(1)
 
     harness.turn_until(is_received)
-    assert refused_at(harness, authorization.HEARTBEATS) == {rejection_log.OVERRUN: 1}
+    assert refused_at(harness, HEARTBEATS) == {rejection_log.OVERRUN: 1}
     heartbeat_listener.close()
 
 
@@ -225,15 +226,11 @@ def test_subscriber_that_sends_zmtp_heartbeats_stays_connected(make_harness: Har
     sub.set(zmq.SUBSCRIBE, b"")
     (CurveSecurity(harness.keys, FACULTY, NAMES) if security else OPEN).call(sub, SERVER)
     sub.connect(sockets.bound_endpoint(pub))
-    with closing(
-        Listener(authorization.HEARTBEATS, pub, harness.authenticator, harness.loop, harness.context)
-    ) as heartbeat_listener:
+    with closing(Listener(HEARTBEATS, pub, harness.authenticator, harness.loop, harness.context)) as heartbeat_listener:
         harness.turn_until(lambda: heartbeat_listener._limiter._owner_by_fd)
         [fd] = heartbeat_listener._limiter._owner_by_fd
-        harness.turn_until(
-            lambda: (received_bytes(fd) or 0) > FLOOD_BYTES or refused_at(harness, authorization.HEARTBEATS)
-        )
-        assert not refused_at(harness, authorization.HEARTBEATS)
+        harness.turn_until(lambda: (received_bytes(fd) or 0) > FLOOD_BYTES or refused_at(harness, HEARTBEATS))
+        assert not refused_at(harness, HEARTBEATS)
 
 
 @pytest.mark.slow
@@ -257,7 +254,7 @@ def test_client_that_sends_only_zmtp_heartbeats_stays_connected(
 def test_subscriber_connection_is_attributed_to_its_principal(make_harness: HarnessFactory) -> None:
     harness = make_harness()
     pub = sockets.bind_heartbeat_publisher(harness.context, "tcp://127.0.0.1:*", harness.security)
-    heartbeat_listener = Listener(authorization.HEARTBEATS, pub, harness.authenticator, harness.loop, harness.context)
+    heartbeat_listener = Listener(HEARTBEATS, pub, harness.authenticator, harness.loop, harness.context)
     curve = CurveSecurity(harness.keys, FACULTY, NAMES)
     harness.track(
         sockets.subscribe_to_heartbeats(harness._client_context, sockets.bound_endpoint(pub), b"", SERVER, curve)
@@ -270,14 +267,14 @@ def test_subscriber_connection_is_attributed_to_its_principal(make_harness: Harn
 def test_new_subscriber_can_connect_after_the_last_one_left(make_harness: HarnessFactory) -> None:
     harness = make_harness(security=False)
     pub = sockets.bind_heartbeat_publisher(harness.context, "tcp://127.0.0.1:*", OPEN)
-    heartbeat_listener = Listener(authorization.HEARTBEATS, pub, harness.authenticator, harness.loop, harness.context)
+    heartbeat_listener = Listener(HEARTBEATS, pub, harness.authenticator, harness.loop, harness.context)
     for _ in range(2):
         with connect(sockets.bound_endpoint(pub), b"SUB") as peer:
             peer.sendall(frame(b"\x01topic"))
             harness.turn_until(lambda: heartbeat_listener._limiter._fds_by_owner)
         harness.turn_until(lambda: not heartbeat_listener._limiter._fds_by_owner)
     harness.turn_until(lambda: not pub.poll(0))
-    assert not refused_at(harness, authorization.HEARTBEATS)
+    assert not refused_at(harness, HEARTBEATS)
     heartbeat_listener.close()
 
 
@@ -291,7 +288,7 @@ def test_publisher_reports_a_new_subscriber(make_harness: HarnessFactory) -> Non
     harness = make_harness(security=False)
     pub = sockets.bind_heartbeat_publisher(harness.context, "tcp://127.0.0.1:*", OPEN)
     reports = []
-    arguments = authorization.HEARTBEATS, pub, harness.authenticator, harness.loop, harness.context
+    arguments = HEARTBEATS, pub, harness.authenticator, harness.loop, harness.context
     with closing(Listener(*arguments, on_subscribed=reports.append)):
         sub = harness.raw_peer(zmq.SUB)
         sub.set(zmq.SUBSCRIBE, b"")

@@ -12,7 +12,7 @@ from es.replication.clock_reading import ClockReading
 from nodes.keys import principals
 from nodes.keys.public_keys import add_to_allow_list, new_keys
 from nodes.keys.secret_keys import save_secret
-from nodes.process.loop import Loop
+from nodes.process.loop import Loop, Socket
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.authorization import NODES_ALONE
@@ -50,7 +50,7 @@ class Subscriber:
         self.reconnector.watch_socket(sub)
         self._stack.callback(self.reconnector.unwatch_socket, sub)
 
-    def serve(self, port: int | None = None) -> sockets.Socket:
+    def serve(self, port: int | None = None) -> Socket:
         """Start the server's beacon publisher and its authenticator."""
         context, security = sockets.context(), CurveSecurity(self._keys, SERVER, NAMES)
         self._stack.callback(context.term)
@@ -73,7 +73,7 @@ class Subscriber:
     def has_reconnected(self, reconnects: int) -> bool:
         return self.reconnects >= reconnects
 
-    def receives(self, pub: sockets.Socket) -> bool:
+    def receives(self, pub: Socket) -> bool:
         """Publish a message, run one turn, and return whether anything arrived. Delivery may take several calls."""
         self.received.clear()
         pub.send(b"beat")

@@ -14,8 +14,8 @@ from structlog.testing import capture_logs
 
 from nodes.keys.key_management import rotate_keys
 from nodes.process.errors import BindFailed
+from nodes.process.loop import Socket
 from nodes.transport import reopen_on_key_change, sockets
-from nodes.transport.sockets import Socket
 from tests.unit.nodes.running_process import RunningProcess
 from tests.unit.nodes.running_process import running as running
 

@@ -12,9 +12,10 @@ import zmq
 from nodes.keys import principals
 from nodes.keys.principals import Principal
 from nodes.process.errors import BindFailed
+from nodes.process.loop import Socket
 from nodes.transport import sockets
 from nodes.transport.curve import OPEN
-from nodes.transport.sockets import Context, Socket, SocketSecurity
+from nodes.transport.sockets import Context, SocketSecurity
 
 ANY_PORT = "tcp://127.0.0.1:*"
 Maker = Callable[[Context, str], Socket]

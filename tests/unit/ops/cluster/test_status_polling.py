@@ -8,10 +8,10 @@ import pytest
 
 from nodes.config.cluster import ClusterConfig, single_host_config
 from nodes.config.jetstream import JetStreamConfig
+from nodes.replication.status_client import fetch_status
 from ops.cluster.status_polling import (
     build_cluster_status,
     describe_pid_mismatches,
-    fetch_status,
     process_label,
     urls_by_process_name,
     why_cluster_not_ready,

@@ -15,7 +15,7 @@ import pytest
 from es.atomic_files import write_file
 from nodes.config.cluster import http_address
 from nodes.process.logs import READING
-from ops.cluster.status_polling import fetch_status
+from nodes.replication.status_client import fetch_status
 from ops.cluster.supervisor import NOT_RESTARTED, Supervisor, next_restart_delay_s, spawn_aulario
 from ops.config.directory import config_in_force
 from ops.errors import OperationError

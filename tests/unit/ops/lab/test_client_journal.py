@@ -4,8 +4,8 @@ import pytest
 
 from es.testing.checker import InvariantChecker, InvariantViolation
 from ops.lab.sim.client_journal import ClientJournal
-from projections.rooms.commands import DENIED, INVALID, NO_SUCH_ROOM, NOT_ENOUGH_ROOMS, Reserve, Result
-from projections.rooms.domain.requirements import Requirements
+from projections.rooms.commands import DENIED, INVALID, NOT_ENOUGH_ROOMS, Reserve, Result
+from projections.rooms.domain.requirements import NO_SUCH_ROOM, Requirements
 
 REQUEST = Reserve("t1", 1, "Science", 1, "Physics", "2026-2", 1, 0, fit=Requirements(seats=50))
 REFUSAL = Result("t1", INVALID, NO_SUCH_ROOM)

@@ -3,7 +3,7 @@
 import pytest
 
 from es.testing.checker import InvariantChecker, InvariantViolation
-from nodes.rooms.wire.schema import ProgramRequest, Receipt, Res
+from nodes.rooms.wire.messages import ProgramRequest, Receipt, Res
 from ops.lab.sim.faculty_journal import FacultyJournal
 from projections.rooms.commands import Answer, Proposal, Reserve, Result
 

@@ -8,8 +8,8 @@ from urllib.parse import urlsplit
 import pytest
 
 from nodes.config.cluster import BOTH
+from nodes.rooms.wire.messages import ProgramRequest, ReleaseRequest
 from nodes.rooms.wire.request_types import REQUEST_TYPES
-from nodes.rooms.wire.schema import ProgramRequest, ReleaseRequest
 from ops.cluster.prometheus.rules import GRAFANA_DIRECTORY
 from ops.config.catalog_file import create_configured_machine, format_catalog_csv
 from ops.config.directory import prepare_cluster

@@ -4,7 +4,7 @@ from datetime import date
 
 import msgspec
 
-from ops.lists.requests import TermDetails
+from ops.lists.list_options import TermDetails
 from ops.services.imports.section_list_parser import SectionList, parse_section_list
 from projections.rooms.domain.term_calendar import TermCalendar
 

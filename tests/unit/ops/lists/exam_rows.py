@@ -3,8 +3,8 @@
 from datetime import date, timedelta
 
 from ops.lists.files.diagnostics import WARNINGS
-from ops.lists.list_options import ListOptions
-from ops.lists.requests import TermDetails, read_list
+from ops.lists.list_options import ListOptions, TermDetails
+from ops.lists.requests import read_list
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, format_time_of_day, meetings
 from projections.rooms.domain.term_calendar import TermCalendar
 

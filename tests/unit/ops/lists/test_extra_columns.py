@@ -4,8 +4,8 @@ import pytest
 
 from es.name_validation import is_name
 from ops.lists.files.diagnostics import WARNINGS
-from ops.lists.list_options import ListOptions
-from ops.lists.requests import TermDetails, read_list
+from ops.lists.list_options import ListOptions, TermDetails
+from ops.lists.requests import read_list
 from ops.lists.rooms import read_rooms
 from ops.lists.tables.columns import format_columns_option
 from projections.rooms.domain.limits import DETAILS_BYTES_MAX

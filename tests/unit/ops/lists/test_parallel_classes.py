@@ -5,8 +5,8 @@ from datetime import date
 import msgspec
 import pytest
 
-from ops.lists.list_options import ListOptions
-from ops.lists.requests import TermDetails, read_list
+from ops.lists.list_options import ListOptions, TermDetails
+from ops.lists.requests import read_list
 from ops.services.imports.list_reader import ReadOptions
 from ops.services.imports.row_matching import TermRequests
 from ops.services.imports.section_list_parser import SectionList, parse_section_list

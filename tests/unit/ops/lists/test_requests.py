@@ -7,9 +7,10 @@ import pytest
 
 from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.list_options import ListOptions
-from ops.lists.requests import RequestImport, read_list
+from ops.lists.request_import import RequestImport
+from ops.lists.requests import read_list
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.planning.preview import ImportedRequest
+from projections.rooms.planning.imported_request import ImportedRequest
 from tests.unit.ops.lists.files import workbook
 
 FACULTIES = {1: "Ingeniería", 2: "Artes"}

@@ -3,8 +3,8 @@
 import pytest
 
 from ops.lists.files.diagnostics import InvalidImportFile
-from ops.lists.list_options import ListOptions
-from ops.lists.requests import TermDetails, read_list
+from ops.lists.list_options import ListOptions, TermDetails
+from ops.lists.requests import read_list
 from ops.lists.rooms import read_rooms
 from projections.rooms.domain.meeting_times import format_hours_compactly, parse_meeting_times
 from projections.rooms.domain.requirements import Requirements

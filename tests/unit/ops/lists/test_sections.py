@@ -7,7 +7,8 @@ import pytest
 
 from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.list_options import ListOptions
-from ops.lists.requests import RequestImport, read_list
+from ops.lists.request_import import RequestImport
+from ops.lists.requests import read_list
 from projections.rooms.domain.meeting_times import hour_texts, week_texts
 from projections.rooms.domain.requirements import ANY
 from tests.unit.ops.lists.files import workbook

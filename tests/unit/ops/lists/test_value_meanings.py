@@ -8,8 +8,8 @@ import pytest
 from ops.commands.rooms.imports.value_output import print_value_summary
 from ops.lists.answers.meanings import Answers, parse_value_option
 from ops.lists.files.diagnostics import InvalidImportFile
-from ops.lists.list_options import ListOptions
-from ops.lists.requests import TermDetails, read_list
+from ops.lists.list_options import ListOptions, TermDetails
+from ops.lists.requests import read_list
 from projections.rooms.directory.events import ImportAnswersSaved
 from projections.rooms.directory.import_answers import with_saved_answers
 from projections.rooms.domain.meeting_times import format_hours_compactly, week_texts

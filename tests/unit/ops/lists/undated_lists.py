@@ -3,7 +3,8 @@
 from typing import Any
 
 from ops.lists.list_options import ListOptions
-from ops.lists.requests import RequestImport, read_list
+from ops.lists.request_import import RequestImport
+from ops.lists.requests import read_list
 from projections.rooms.domain.meeting_times import hour_texts
 from projections.rooms.domain.requirements import ANY
 

@@ -11,7 +11,8 @@ import pytest
 from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import LmdbLog
 from nodes.rooms.wire import admin_reply, result_message
-from nodes.rooms.wire.schema import Receipt, fields_of
+from nodes.rooms.wire.messages import Receipt
+from nodes.rooms.wire.schema import fields_of
 from ops.errors import OperationError
 from ops.log.audit import check_logs
 from ops.log.saved_results import read_saved_results

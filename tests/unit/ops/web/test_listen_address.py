@@ -9,10 +9,10 @@ import pytest
 from click.testing import CliRunner
 
 from nodes.keys.key_management import create_missing_keys
+from nodes.replication.status_client import fetch_status
 from ops.cli import cli
 from ops.cluster.listen_address import is_exposed, open_listeners
 from ops.cluster.sign_in_codes import create_sign_in_code
-from ops.cluster.status_polling import fetch_status
 from ops.config.application_lookup import initial_principals
 from ops.config.directory import config_in_force, prepare_cluster
 from ops.config.web_address import web_base_url, web_port

@@ -5,14 +5,8 @@ from collections.abc import Callable
 import pytest
 
 from es.codec import GENESIS_HASH, Batch, LogEntry, encode_batch
-from projections.rooms.audit.checker import (
-    VIOLATIONS_MAX,
-    ObservedAllocation,
-    ObservedResult,
-    ObservedTermClose,
-    Seen,
-    check_rooms,
-)
+from projections.rooms.audit.checker import VIOLATIONS_MAX, check_rooms
+from projections.rooms.audit.client_observations import ObservedAllocation, ObservedResult, ObservedTermClose, Seen
 from projections.rooms.commands import CloseTerm, Release
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine

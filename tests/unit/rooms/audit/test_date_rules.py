@@ -11,7 +11,8 @@ from es.log.lmdb_log import LmdbLog
 from ops.commands.log.audit import check
 from ops.log.audit import check_logs
 from projections.rooms import events
-from projections.rooms.audit.checker import ObservedResult, audit_rooms, check_rooms
+from projections.rooms.audit.checker import audit_rooms, check_rooms
+from projections.rooms.audit.client_observations import ObservedResult
 from projections.rooms.commands import CloseTerm, OpenTerm, Release
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges

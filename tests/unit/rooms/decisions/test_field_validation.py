@@ -5,9 +5,9 @@ from typing import Any
 import pytest
 
 from es.machine import Event
+from es.name_validation import TEXT_CHARS_MAX
 from projections.rooms.commands import CloseTerm, Proposal
 from projections.rooms.domain.catalog import default_catalog
-from projections.rooms.domain.limits import TEXT_CHARS_MAX
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.event_encoding import event_of
 from projections.rooms.events import FacultyRegistered, ProgramRegistered, TermOpened

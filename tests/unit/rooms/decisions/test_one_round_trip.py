@@ -5,7 +5,8 @@ import random
 import pytest
 
 from es.machine import ReadResult
-from projections.rooms.audit.checker import ObservedAllocation, check_rooms
+from projections.rooms.audit.checker import check_rooms
+from projections.rooms.audit.client_observations import ObservedAllocation
 from projections.rooms.commands import Answer, Proposal, Release
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times

@@ -8,7 +8,8 @@ import pytest
 from es.limits import DECISION_EVENTS_MAX
 from es.machine import Accepted, ReadResult
 from es.replication.log_invariants import BrokenRule
-from projections.rooms.audit.checker import ObservedAllocation, check_rooms
+from projections.rooms.audit.checker import check_rooms
+from projections.rooms.audit.client_observations import ObservedAllocation
 from projections.rooms.commands import Change, CloseTerm, Correct, OpenTerm, Proposal, Release, Result, TermChangeResult
 from projections.rooms.domain.catalog import Catalog, OwningFaculty, Room, default_catalog
 from projections.rooms.domain.limits import Quotas

@@ -25,7 +25,8 @@ from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.explanations import build_explanation
 from projections.rooms.queries.room_status import SHARED, RoomOccupant, RoomStatusQuery
-from projections.rooms.state.term import OccupancyCounts, Timetable
+from projections.rooms.state.term import OccupancyCounts
+from projections.rooms.state.timetable import Timetable
 from tests.unit.rooms.driver import Driver
 from tests.unit.rooms.read_models import history_of
 

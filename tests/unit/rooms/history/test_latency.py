@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from uuid import uuid4
 
 from projections.rooms.domain.catalog import default_catalog
-from projections.rooms.domain.transaction_ids import request_id_of
+from projections.rooms.domain.transaction_ids import request_id_key, request_id_of
 from projections.rooms.history.latency import (
     FACULTY,
     SERVER,
@@ -13,7 +13,6 @@ from projections.rooms.history.latency import (
     LatencyReadModel,
     LatencySample,
     LatencySource,
-    request_id_key,
 )
 from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import START, Driver

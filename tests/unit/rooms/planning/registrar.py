@@ -13,7 +13,7 @@ from nodes.config.cluster import single_host_config
 from nodes.rooms.client.routing import SenderIdentity
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.principals import faculty, principal
-from nodes.rooms.wire.schema import ProgramRequest, ReleaseRequest
+from nodes.rooms.wire.messages import ProgramRequest, ReleaseRequest
 from ops.lists.list_options import ListOptions
 from ops.lists.requests import read_list
 from ops.log.logged_settings import logged_settings_from_history
@@ -41,8 +41,8 @@ from projections.rooms.directory.events import DirectoryActivated, FormatLevelRa
 from projections.rooms.domain.meeting_times import format_hours_compactly, parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.planning.import_options import ListContext
-from projections.rooms.planning.preview import ImportOptions, ImportPreview
+from projections.rooms.planning.import_options import ImportOptions, ListContext
+from projections.rooms.planning.preview import ImportPreview
 from projections.rooms.planning.trial.dry_run import requirements_to_send
 from projections.rooms.queries.import_changes import import_changes
 from projections.rooms.queries.placements import PlacementQuery

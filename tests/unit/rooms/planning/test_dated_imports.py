@@ -5,8 +5,8 @@ from uuid import uuid4
 
 import pytest
 
-from ops.lists.list_options import ListOptions
-from ops.lists.requests import TermDetails, read_list
+from ops.lists.list_options import ListOptions, TermDetails
+from ops.lists.requests import read_list
 from projections.rooms.commands import Amendment, CorrectPlacements, OpenTerm, SetTermDates, TermChangeResult
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges, weeks_in
 from projections.rooms.domain.periods import Times

@@ -9,7 +9,7 @@ from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requested_dates import without_meetings
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.planning.changed_rows import match_rows
-from projections.rooms.planning.matching.list_comparison import Conflict
+from projections.rooms.planning.matching.comparison_results import Conflict
 from projections.rooms.queries.pending_decisions import names_of_row, open_denials
 from projections.rooms.queries.undo import inverse_of, last_correction
 from tests.unit.rooms.planning.campus import TERM

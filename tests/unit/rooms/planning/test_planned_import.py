@@ -4,14 +4,16 @@ from uuid import NAMESPACE_OID, uuid5
 
 from nodes.rooms.wire import result_message
 from ops.commands.rooms.imports.import_output import print_room_plan
-from ops.lists.requests import RequestImport
+from ops.lists.request_import import RequestImport
 from ops.services.imports.import_results import ImportReport
 from ops.services.imports.preview_mismatches import PreviewMismatch, find_mismatch_cause, options_for_remaining_rows
 from ops.text.translations import get_translations
 from projections.rooms.commands import CloseTerm, Correct, Release, Result
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.planning.preview import ImportedRequest, ImportOptions, ImportPreview
+from projections.rooms.planning.import_options import ImportOptions
+from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.preview import ImportPreview
 from tests.unit.rooms.driver import replays
 from tests.unit.rooms.planning.campus import MONDAY, TERM, campus
 

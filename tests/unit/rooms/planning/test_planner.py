@@ -9,7 +9,8 @@ from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.planning.solver.partial_assignment import NO_ROOM, Assignment
-from projections.rooms.planning.solver.planner import Cause, FullSlot, Phase, Section, plan_rooms
+from projections.rooms.planning.solver.plan_types import Cause, FullSlot, Phase, Section
+from projections.rooms.planning.solver.planner import plan_rooms
 from projections.rooms.planning.solver.problem_encoding import PlanningProblem
 from projections.rooms.planning.solver.search import Search
 from projections.rooms.planning.solver.term_rooms import TermRooms

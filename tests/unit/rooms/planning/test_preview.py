@@ -9,7 +9,9 @@ from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.planning.import_ids import TransactionIds
-from projections.rooms.planning.preview import ImportedRequest, ImportPreview, PreviewRow
+from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.preview import ImportPreview
+from projections.rooms.planning.preview_results import PreviewRow
 from tests.unit.rooms.driver import Driver, replays
 
 IDS = [f"{number:08}-0000-5000-8000-000000000000" for number in range(4)]

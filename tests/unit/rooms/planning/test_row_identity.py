@@ -5,7 +5,7 @@ import pytest
 from projections.rooms.commands import ACCEPTED, Amendment, Change
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import WHOLE_TERM
-from projections.rooms.planning.matching.list_comparison import Conflict
+from projections.rooms.planning.matching.comparison_results import Conflict
 from tests.unit.rooms.planning.registrar import Registrar
 
 IDS = "Id,Course,Section,Students,Hours,Weeks\n"

@@ -9,8 +9,9 @@ from projections.rooms.domain.catalog import Catalog, OwningFaculty, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.event_encoding import event_of
+from projections.rooms.events import NAME
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.machine import NAME, RoomsMachine
+from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.explanations import build_explanation
 from tests.unit.rooms.driver import Driver, replays
 from tests.unit.rooms.histories import LABELLED

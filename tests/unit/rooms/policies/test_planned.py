@@ -2,7 +2,8 @@
 
 import pytest
 
-from nodes.rooms.wire.schema import ProgramRequest, decode_program_fields, decode_server_request, fields_of
+from nodes.rooms.wire.messages import ProgramRequest
+from nodes.rooms.wire.schema import decode_program_fields, decode_server_request, fields_of
 from ops.text.requests import result_reason_in_words
 from projections.rooms.commands import ACCEPTED
 from projections.rooms.domain.requirements import Requirements

@@ -8,7 +8,8 @@ from hypothesis import given, settings
 
 from projections.rooms.commands import Answer, CloseTerm, Proposal, Release
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.history.store import CLOSED, CONFIRMED, DENIED, EXPIRED, HELD, REJECTED, RELEASED, RequestHistory
+from projections.rooms.history.columns import CLOSED, CONFIRMED, DENIED, EXPIRED, HELD, REJECTED, RELEASED
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.allocations import Allocation
 from projections.rooms.queries.event_log import EventLogReader

@@ -19,7 +19,8 @@ from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.event_encoding import ATTRIBUTED, STAMPED
-from projections.rooms.machine import NAME, RoomsMachine
+from projections.rooms.events import NAME
+from projections.rooms.machine import RoomsMachine
 from projections.rooms.state.holds import Holds
 
 

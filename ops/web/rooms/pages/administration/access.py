@@ -17,10 +17,10 @@ from starlette.responses import RedirectResponse, Response
 
 from es.name_validation import clean_text, find_name_error, normalize_nfc
 from nodes.config.cluster import ClusterConfig
-from nodes.keys.public_keys import KeysError
+from nodes.keys.key_file import KeysError
 from nodes.rooms import principals
 from nodes.rooms.principals import Principal
-from ops.cluster.grants.model import FEED, LINK, LINK_DAYS, ROLES, SESSION_DAYS, TOKEN, AccessGrant
+from ops.cluster.grants.model import LINK_DAYS, ROLES, SESSION_DAYS, AccessGrant
 from ops.services.outside_accounts import outside_account_notes
 from ops.text.roles import COORDINATOR, OPERATOR, READER, REQUESTER, roles_in_words
 from ops.text.translations import Translations
@@ -45,6 +45,7 @@ from ops.web.sessions import LOCAL_ONLY, SIGN_IN, signed_in_user
 from ops.web.views.faculty_order import ordered_faculties
 from ops.web.views.links import absolute_url, is_local_address
 from ops.web.views.paging import Page, select_page
+from projections.rooms.directory.grants import FEED, LINK, TOKEN
 from projections.rooms.domain.accounts import account_of
 from projections.rooms.history.store import RequestHistory
 

@@ -3,7 +3,7 @@
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
-from nodes.rooms.wire.schema import Res
+from nodes.rooms.wire.messages import Res
 from ops.services.terms.term_rules import plan_draft
 from ops.web.actions.commands import CommandSender
 from ops.web.actions.page_action import PageAction

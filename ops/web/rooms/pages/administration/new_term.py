@@ -9,7 +9,7 @@ from starlette.responses import RedirectResponse, Response
 
 from es.name_validation import clean_text
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.wire.schema import Res
+from nodes.rooms.wire.messages import Res
 from ops.services.errors import InvalidInput
 from ops.services.terms.name_conflicts import TwoRoomNames, conflict_in_words
 from ops.services.terms.opening import TermRoomList, check_new_term_name, find_source_term, plan_opening

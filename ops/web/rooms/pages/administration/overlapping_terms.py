@@ -8,7 +8,7 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.wire.schema import OpenRequest, Res
+from nodes.rooms.wire.messages import OpenRequest, Res
 from ops.services.plans import CommandPlan
 from ops.services.terms.name_conflicts import TwoRoomNames, conflict_in_words
 from ops.services.terms.opening import TermRoomList, ends_import_undo, plan_opening

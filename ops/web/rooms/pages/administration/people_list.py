@@ -5,11 +5,11 @@ from dataclasses import dataclass, field
 
 from es.name_validation import fold_for_search
 from nodes.rooms.principals import REQUESTER
-from ops.cluster.grants.model import FEED, LINK, AccessGrant
+from ops.cluster.grants.model import AccessGrant
 from ops.text.roles import roles_in_words
 from ops.text.translations import Translations
 from ops.web.actions.account_names import person_key
-from projections.rooms.directory.grants import PERSON
+from projections.rooms.directory.grants import FEED, LINK, PERSON
 from projections.rooms.directory.people import Person
 from projections.rooms.domain.accounts import account_of
 from projections.rooms.history.store import RequestHistory

@@ -9,7 +9,7 @@ from starlette.responses import RedirectResponse, Response
 
 from es.name_validation import normalize_nfc
 from nodes.rooms import principals
-from ops.cluster.grants.model import LINK, AccessGrant, NoPrimary
+from ops.cluster.grants.model import AccessGrant, NoPrimary
 from ops.services.people import plan_removal, plan_roles, plan_unbinding
 from ops.services.plans import CommandPlan
 from ops.text.roles import COORDINATOR, OPERATOR, READER, REQUESTER, ROLE_OF_KIND
@@ -23,6 +23,7 @@ from ops.web.views.links import url_with_query
 from ops.web.views.own_bookings import state_key, summarize_request
 from ops.web.views.paging import select_page
 from projections.rooms.directory.events import DirectoryChange
+from projections.rooms.directory.grants import LINK
 from projections.rooms.domain.accounts import account_of
 from projections.rooms.domain.term_rules import owner_of
 from projections.rooms.history.store import RequestHistory

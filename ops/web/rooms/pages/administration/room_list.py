@@ -10,8 +10,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.wire.messages import DirectoryRequest
-from nodes.rooms.wire.schema import Res
+from nodes.rooms.wire.messages import DirectoryRequest, Res
 from ops.config.time_zone import today
 from ops.errors import OperationError
 from ops.services.errors import InvalidInput

@@ -13,8 +13,7 @@ from starlette.responses import RedirectResponse, Response
 
 from es.name_validation import clean_text
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.wire.messages import DirectoryRequest
-from nodes.rooms.wire.schema import DatesRequest, Res
+from nodes.rooms.wire.messages import DatesRequest, DirectoryRequest, Res
 from ops.config.time_zone import configured_zone, current_moment, today
 from ops.log.logged_settings import logged_settings_from_history
 from ops.services.errors import InvalidInput

@@ -7,7 +7,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.wire.schema import Res
+from nodes.rooms.wire.messages import Res
 from ops.services.terms.name_conflicts import TwoRoomNames, check_term_dates
 from ops.services.terms.term_rules import (
     STATUSES,

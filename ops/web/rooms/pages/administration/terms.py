@@ -12,8 +12,7 @@ from starlette.responses import RedirectResponse, Response
 
 from es.name_validation import clean_text
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.wire.messages import DirectoryRequest
-from nodes.rooms.wire.schema import Res
+from nodes.rooms.wire.messages import DirectoryRequest, Res
 from ops.config.time_zone import today
 from ops.errors import OperationError
 from ops.services.errors import InvalidInput

@@ -10,7 +10,7 @@ from starlette.responses import RedirectResponse, Response
 
 from es.name_validation import clean_text
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.wire.schema import Res
+from nodes.rooms.wire.messages import Res
 from ops.config.time_zone import today
 from ops.services.bookings.room_requests import APPROVED_NOT_MOVED, REFUSED, AnswerResult, InvalidAnswer, plan_answer
 from ops.text.instructors import clashes_in_words

@@ -12,7 +12,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.wire.schema import UNKNOWN, Res
+from nodes.rooms.wire.messages import UNKNOWN, Res
 from ops.config.time_zone import now, today
 from ops.services.bookings.book import plan_booking
 from ops.services.bookings.classes import ClassNames, find_class, list_classes

@@ -9,7 +9,7 @@ from starlette.responses import RedirectResponse, Response
 
 from es.name_validation import clean_text, find_name_error
 from nodes.rooms.clients.operator_client import correction_request
-from nodes.rooms.wire.schema import Res, TermChangeReply
+from nodes.rooms.wire.messages import Res, TermChangeReply
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.denials import plan_dismissal
 from ops.text.dates import meetings_in_words

@@ -9,7 +9,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
 from es.name_validation import TEXT_CHARS_MAX, clean_text
-from nodes.rooms.wire.schema import Res
+from nodes.rooms.wire.messages import Res
 from ops.lists.tables.cells import split_labels
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.change import BookingChange, plan_change

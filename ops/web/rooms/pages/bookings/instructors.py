@@ -8,7 +8,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from es.name_validation import clean_text
-from nodes.rooms.wire.schema import Res
+from nodes.rooms.wire.messages import Res
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.change import BookingChange, plan_change
 from ops.services.bookings.fields import BookingFields

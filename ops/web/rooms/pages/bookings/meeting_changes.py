@@ -10,7 +10,7 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
-from nodes.rooms.wire.schema import Res
+from nodes.rooms.wire.messages import Res
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.booking_editor import SelectedMeetings
 from ops.services.bookings.correction_scope import InvalidCorrection
@@ -64,7 +64,8 @@ from projections.rooms.domain.placements import times_by_overlap_count
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.events import is_operator
-from projections.rooms.history.store import CONFIRMED, RequestHistory
+from projections.rooms.history.columns import CONFIRMED
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.availability import Availability
 
 

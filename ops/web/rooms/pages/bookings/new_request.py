@@ -14,7 +14,7 @@ from starlette.responses import RedirectResponse, Response
 from es.name_validation import clean_text, find_name_error
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
-from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
+from nodes.rooms.wire.messages import UNKNOWN, ProgramRequest, Res
 from ops.lists.tables.cells import split_labels
 from ops.services.bookings.book import NewBooking, find_spread_error, plan_booking
 from ops.services.bookings.fields import BookingFields

@@ -13,7 +13,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
 from nodes.rooms import principals
-from nodes.rooms.wire.schema import UNKNOWN, Res
+from nodes.rooms.wire.messages import UNKNOWN, Res
 from ops.config.time_zone import today
 from ops.services.bookings.denials import (
     SMALLER_ROOM,
@@ -44,7 +44,7 @@ from ops.web.views.selected_meeting import require_booking_from_url
 from projections.rooms.commands import ACCEPTED, DENIED, RELEASED
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.term_calendar import InvalidDates, requested_times
-from projections.rooms.history import store
+from projections.rooms.history import columns
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.pending_decisions import NO_ROOM
@@ -121,7 +121,7 @@ def _redirect_offer_gone(denied: Booking) -> Response:
 
 def _render_preview(request: Request, history: RequestHistory, denied: Booking, key: str) -> Response:
     smaller_rooms = []
-    if key == SMALLER_ROOM and denied.state == store.DENIED:
+    if key == SMALLER_ROOM and denied.state == columns.DENIED:
         smaller_rooms = find_smaller_rooms(history, denied)
     remedy = Remedy(RemedyKind.ASK_AGAIN, ()) if smaller_rooms else find_remedy(history, denied, key)
     if remedy is None:

@@ -9,7 +9,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
 from nodes.rooms.clients.operator_client import correction_request
-from nodes.rooms.wire.schema import Res
+from nodes.rooms.wire.messages import Res
 from ops.config.time_zone import current_moment
 from ops.services.errors import InvalidInput
 from ops.services.imports.questions import StaleAnswer, attempt_to_answer, plan_answer

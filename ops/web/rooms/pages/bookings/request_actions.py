@@ -9,7 +9,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
 from es.name_validation import clean_text, find_name_error
-from nodes.rooms.wire.schema import Res, TermChangeReply
+from nodes.rooms.wire.messages import Res, TermChangeReply
 from ops.config.time_zone import current_moment, today
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.correction_scope import CorrectionScope
@@ -35,7 +35,7 @@ from projections.rooms.commands import RELEASED
 from projections.rooms.domain.effects import BookingState, effect_between
 from projections.rooms.domain.ended_meetings import with_altered_past
 from projections.rooms.domain.periods import ALWAYS
-from projections.rooms.history.store import CONFIRMED
+from projections.rooms.history.columns import CONFIRMED
 from projections.rooms.queries.request_schedules import room_ids_of
 from projections.rooms.queries.visibility import lecturers_who_read_reason
 

@@ -46,7 +46,8 @@ from ops.web.views.selected_meeting import require_booking_from_url
 from projections.rooms.directory.format_levels import SETTINGS_LEVEL
 from projections.rooms.domain.meeting_times import restrict_to_weeks
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import CONFIRMED, DENIED, EXPIRED, HELD, REJECTED, RELEASED, RequestHistory
+from projections.rooms.history.columns import CONFIRMED, DENIED, EXPIRED, HELD, REJECTED, RELEASED
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.clashes import clashes_of_booking
 from projections.rooms.queries.effects import effects_of_event
 from projections.rooms.queries.explanations import build_explanation

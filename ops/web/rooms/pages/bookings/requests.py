@@ -23,7 +23,8 @@ from ops.web.sessions import current_user, signed_in_user
 from ops.web.views.faculty_order import ordered_faculties
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import CONFIRMED, DENIED, HELD, RESULTS, RequestHistory
+from projections.rooms.history.columns import CONFIRMED, DENIED, HELD, RESULTS
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.request_schedules import room_ids_of, schedule_of
 from projections.rooms.queries.requests import search_bookings
 

@@ -12,7 +12,7 @@ from starlette.responses import RedirectResponse, Response
 
 from es.name_validation import clean_text
 from nodes.rooms import principals
-from nodes.rooms.wire.schema import Res, TermChangeReply
+from nodes.rooms.wire.messages import Res, TermChangeReply
 from ops.config.time_zone import now, today
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.hold import plan_hold_answer
@@ -46,7 +46,7 @@ from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.domain.term_rules import has_begun
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import CONFIRMED, EXPIRED, REJECTED
+from projections.rooms.history.columns import CONFIRMED, EXPIRED, REJECTED
 from projections.rooms.queries.personal_bookings import PersonalBooking, personal_bookings
 
 ALL_MEETINGS: Final = "todas"

@@ -12,7 +12,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.wire.schema import Res
+from nodes.rooms.wire.messages import Res
 from ops.config.time_zone import current_moment, today
 from ops.services.bookings.correction_effects import applied_effects
 from ops.services.bookings.corrections import sections_in_correction

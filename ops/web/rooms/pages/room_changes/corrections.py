@@ -16,7 +16,7 @@ from es.name_validation import clean_text, find_name_error
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.principals import principal
-from nodes.rooms.wire.schema import Res, TermChangeReply
+from nodes.rooms.wire.messages import Res, TermChangeReply
 from ops.config.time_zone import current_moment, today
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.correct import RoomMove, TermCorrection, plan_correction

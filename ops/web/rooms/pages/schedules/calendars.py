@@ -16,7 +16,7 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import PlainTextResponse, RedirectResponse, Response
 
-from ops.cluster.grants.model import FEED, FEED_PATH, hash_secret
+from ops.cluster.grants.model import FEED_PATH, hash_secret
 from ops.services.calendars.calendar_sections import (
     BUILDING,
     PROGRAM,
@@ -39,6 +39,7 @@ from ops.web.sessions import LOCAL_ONLY, current_user, signed_in_user
 from ops.web.views.downloads import attachment_response
 from ops.web.views.feed_cache import MEDIA_TYPE, FeedCache, preload_calendar_library
 from ops.web.views.room_map import RoomMapBuilder, room_map_for_request
+from projections.rooms.directory.grants import FEED
 from projections.rooms.domain.term_calendar import InvalidDates
 lazy from ops.services.calendars.calendar_files import render_dated_calendar, render_weekly_calendar
 

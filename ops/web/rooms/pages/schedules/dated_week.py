@@ -32,7 +32,8 @@ from ops.web.views.schedule_context import ScheduleContext, schedule_context
 from ops.web.views.timetable_address import requested_subject
 from ops.web.views.versioned_cache import NO_CACHE, VersionedCache
 from projections.rooms.domain.catalog import Room
-from projections.rooms.history.store import CLOSED, CONFIRMED, HELD, RequestHistory
+from projections.rooms.history.columns import CLOSED, CONFIRMED, HELD
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_schedule import RoomDay
 from projections.rooms.queries.overview import nearest_day
 

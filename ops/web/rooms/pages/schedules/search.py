@@ -19,7 +19,8 @@ from ops.web.views.versioned_cache import NO_CACHE, VersionedCache
 from ops.web.views.word_search import matches_all_words
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.name_matching import name_sort_key, search_key, search_words
-from projections.rooms.history.store import CLOSED, CONFIRMED, HELD, RequestHistory
+from projections.rooms.history.columns import CLOSED, CONFIRMED, HELD
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.timetable import instructor_names, section_names, titles_of_courses
 
 SCHEDULES_MAX: Final = 60

@@ -14,8 +14,8 @@ from starlette.responses import Response
 from ops.lists.answers.meanings import REQUEST_MEANINGS, ROOM_MEANINGS, Answers
 from ops.lists.answers.summary import ColumnTable
 from ops.lists.files.diagnostics import InvalidImportFile
+from ops.lists.request_import import RequestImport
 from ops.lists.request_rows import ROLES
-from ops.lists.requests import RequestImport
 from ops.lists.rooms import RoomImport
 from ops.lists.tables.cells import parse_whole_number
 from ops.lists.tables.columns import ROOMS

@@ -62,7 +62,7 @@ from ops.web.views.localization import import_error_in_words
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.periods import Times, union
-from projections.rooms.planning.preview import ImportOptions
+from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.queries.overview import nearest_day
 from projections.rooms.queries.term_order import upcoming_terms
 from projections.rooms.queries.years import is_year

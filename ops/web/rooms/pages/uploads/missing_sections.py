@@ -5,7 +5,7 @@ A department's list lacks the rest of its faculty, and those sections would hide
 
 from collections.abc import Iterable
 
-from ops.lists.requests import RequestImport
+from ops.lists.request_import import RequestImport
 from ops.services.imports.import_results import RowResult
 from projections.rooms.domain.name_matching import name_key
 

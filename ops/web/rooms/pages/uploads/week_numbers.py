@@ -4,8 +4,8 @@ from collections.abc import Mapping
 from typing import Final, NamedTuple
 
 from ops.lists.files.diagnostics import WEEK_COUNTINGS
+from ops.lists.request_import import RequestImport
 from ops.lists.request_rows import WEEKS
-from ops.lists.requests import RequestImport
 from ops.lists.times.week_numbering import NUMBERINGS_BY_NAME, WeekNumbering
 from ops.text.diagnostics import diagnostic_in_words
 from ops.text.translations import Translations

@@ -11,9 +11,10 @@ import pytest
 import zmq
 
 from nodes.config.cluster import ClusterConfig, single_host_config
+from nodes.process.loop import Socket
 from nodes.rooms import wire
 from nodes.rooms.clients.concurrent_requests import ASKS_MAX, RequestToSend, run_concurrently
-from nodes.rooms.wire.schema import ProgramRequest, Res
+from nodes.rooms.wire.messages import ProgramRequest, Res
 from nodes.transport import sockets
 from nodes.transport.curve import OPEN
 from nodes.transport.encoding import Encoding
@@ -61,7 +62,7 @@ def _run(
 class _ScriptedFaculty:
     """Collects requests until none arrives for 50 ms, then answers them all."""
 
-    def __init__(self, router: sockets.Socket, answer: Answer) -> None:
+    def __init__(self, router: Socket, answer: Answer) -> None:
         self._router = router
         self._answer = answer
         self.at_once_max = 0

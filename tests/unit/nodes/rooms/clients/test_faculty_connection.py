@@ -5,7 +5,7 @@ import zmq
 
 from nodes.rooms import wire
 from nodes.rooms.clients.faculty_connection import FacultyConnection
-from nodes.rooms.wire.schema import ProgramRequest
+from nodes.rooms.wire.messages import ProgramRequest
 from nodes.transport import sockets
 from nodes.transport.curve import CurveSecurity
 from nodes.transport.encoding import Encoding, parse

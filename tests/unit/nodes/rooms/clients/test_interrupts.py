@@ -10,14 +10,15 @@ from typing import Any
 import pytest
 import zmq
 
+from nodes.process.loop import Socket
 from nodes.rooms import principals
 from nodes.rooms.clients.interrupts import SIGNALS, defer_interrupts, interruptible
 from nodes.rooms.clients.operator_client import ask_servers
 from nodes.rooms.clients.program_client import AdaptiveTimeout, ask
-from nodes.rooms.wire.schema import ProgramRequest, ReleaseRequest
+from nodes.rooms.wire.messages import ProgramRequest, ReleaseRequest
 from nodes.transport import sockets
 from nodes.transport.curve import OPEN
-from nodes.transport.sockets import Context, Socket
+from nodes.transport.sockets import Context
 
 CLOSED_ENDPOINT = "tcp://127.0.0.1:9"
 LONG_US = 60_000_000

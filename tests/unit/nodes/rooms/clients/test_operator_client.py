@@ -15,12 +15,15 @@ from nodes.config.cluster import TimingConfig
 from nodes.keys.public_keys import add_to_allow_list, new_keys
 from nodes.keys.secret_keys import load_secret, save_secret
 from nodes.rooms import principals, wire
-from nodes.rooms.clients.operator_client import NOT_REACHED, ROUND_US, NoReply, ServerReply, ask_servers
+from nodes.rooms.client.call import ROUND_US
+from nodes.rooms.clients.auth_monitor import NOT_REACHED
+from nodes.rooms.clients.operator_client import NoReply, ServerReply, ask_servers
 from nodes.rooms.clients.program_client import NOT_LET_IN
-from nodes.rooms.wire.schema import CloseRequest, Receipt, ReleaseRequest, Res, TermClosedReply
-from nodes.transport import authorization, sockets
+from nodes.rooms.wire.messages import CloseRequest, Receipt, ReleaseRequest, Res, TermClosedReply
+from nodes.transport import sockets
 from nodes.transport.curve import OPEN, CurveSecurity
 from nodes.transport.encoding import Encoding
+from nodes.transport.listener_names import REQUESTS
 from nodes.transport.sockets import Context
 from tests.unit.nodes.transport.guarded_listener import GuardedListener
 
@@ -198,7 +201,7 @@ class GuardedServer(GuardedListener):
     """A server's request listener."""
 
     def __init__(self, keys: Path, name: str, answers: list[Res]) -> None:
-        super().__init__(keys, principals.server(name), authorization.REQUESTS, answers)
+        super().__init__(keys, principals.server(name), REQUESTS, answers)
 
 
 @contextmanager

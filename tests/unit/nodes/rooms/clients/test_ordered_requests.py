@@ -14,7 +14,7 @@ from nodes.rooms import wire
 from nodes.rooms.clients import ordered_requests
 from nodes.rooms.clients.concurrent_requests import ASKS_MAX, RequestToSend
 from nodes.rooms.clients.ordered_requests import ask_in_order
-from nodes.rooms.wire.schema import ProgramRequest, Res
+from nodes.rooms.wire.messages import ProgramRequest, Res
 from nodes.transport import sockets
 from nodes.transport.curve import OPEN
 from nodes.transport.encoding import Encoding

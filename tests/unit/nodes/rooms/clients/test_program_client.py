@@ -29,7 +29,7 @@ from nodes.rooms.clients.program_client import (
 from nodes.rooms.clients.request_attempt import send_once
 from nodes.rooms.permissions import PROGRAMS
 from nodes.rooms.principals import Principal
-from nodes.rooms.wire.schema import ProgramRequest, Res
+from nodes.rooms.wire.messages import ProgramRequest, Res
 from nodes.transport import sockets
 from nodes.transport.curve import OPEN, CurveSecurity
 from nodes.transport.encoding import Encoding

@@ -7,7 +7,7 @@ import pytest
 
 from nodes.rooms.clients.concurrent_requests import RequestToSend
 from nodes.rooms.clients.send_queue import LOOKAHEAD, SendQueue
-from nodes.rooms.wire.schema import ProgramRequest
+from nodes.rooms.wire.messages import ProgramRequest
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 

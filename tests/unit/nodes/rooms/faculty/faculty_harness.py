@@ -8,17 +8,16 @@ import zmq
 from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import single_host_config
 from nodes.keys.public_keys import remove_from_allow_list
-from nodes.process.loop import Loop
+from nodes.process.loop import Loop, Socket
 from nodes.rooms import principals, wire
 from nodes.rooms.faculty.io_shell import FacultyShell
 from nodes.rooms.key_provisioning import ensure_keys
 from nodes.rooms.permissions import PROGRAMS, ROLES
-from nodes.rooms.wire.schema import ProgramRequest
+from nodes.rooms.wire.messages import ProgramRequest
 from nodes.transport import rejection_log, sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.curve import CurveSecurity
 from nodes.transport.encoding import Encoding
-from nodes.transport.sockets import Socket
 from ops.lab.scratch_directory import find_free_base_port
 from projections.rooms.commands import Answer, Reserve
 

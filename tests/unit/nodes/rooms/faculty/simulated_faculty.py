@@ -7,7 +7,7 @@ from nodes.replication.heartbeat_format import ServerHeartbeat
 from nodes.rooms.faculty.core import FacultyCore, FacultySettings, accept_if_covered
 from nodes.rooms.faculty.effects import Effect
 from nodes.rooms.faculty.program_registry import ProgramRegistry
-from nodes.rooms.wire.schema import ProgramRequest, Res
+from nodes.rooms.wire.messages import ProgramRequest, Res
 from projections.rooms.commands import Proposal
 
 MS = 1_000

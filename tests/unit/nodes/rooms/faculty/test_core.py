@@ -21,7 +21,7 @@ from nodes.rooms.faculty.effects import (
     SubmitToServer,
 )
 from nodes.rooms.faculty.program_registry import ProgramRegistry
-from nodes.rooms.wire.schema import DroppedMessage, InvalidMessage, ProgramRequest, Receipt, Res
+from nodes.rooms.wire.messages import DroppedMessage, InvalidMessage, ProgramRequest, Receipt, Res
 from nodes.transport.encoding import Encoding
 from projections.rooms.commands import Answer, Days, Proposal, Reserve
 from projections.rooms.domain.requirements import Requirements

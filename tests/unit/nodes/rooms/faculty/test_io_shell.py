@@ -22,7 +22,7 @@ from nodes.rooms.clients.program_client import AdaptiveTimeout, NoAnswer, Progra
 from nodes.rooms.faculty import async_pattern, broker_pattern, program_registry
 from nodes.rooms.faculty.io_shell import FacultyShell, Uplink, build_faculty_settings
 from nodes.rooms.permissions import ROLES
-from nodes.rooms.wire.schema import ProgramRequest, Receipt, Res
+from nodes.rooms.wire.messages import ProgramRequest, Receipt, Res
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.curve import OPEN

@@ -9,7 +9,7 @@ from nodes.rooms.faculty.core import FacultyCore, FacultySettings
 from nodes.rooms.faculty.effects import RecordLatency
 from nodes.rooms.faculty.metrics import FacultyMetrics
 from nodes.rooms.faculty.program_registry import ProgramRegistry
-from nodes.rooms.wire.schema import ProgramRequest
+from nodes.rooms.wire.messages import ProgramRequest
 from projections.rooms.domain.attribution import Attribution
 
 

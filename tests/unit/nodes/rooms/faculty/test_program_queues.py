@@ -21,7 +21,7 @@ from nodes.rooms.faculty.program_queues import (
     ReplyRoute,
 )
 from nodes.rooms.faculty.program_registry import ProgramRegistry
-from nodes.rooms.wire.schema import ProgramRequest, Res
+from nodes.rooms.wire.messages import ProgramRequest, Res
 from nodes.transport.encoding import Encoding, pack_single_payload
 from nodes.transport.fair_queue import QUEUE_MESSAGES_MAX, REFUSALS_MAX
 

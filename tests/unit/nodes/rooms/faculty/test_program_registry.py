@@ -9,13 +9,13 @@ from pathlib import Path
 import pytest
 from structlog.testing import capture_logs
 
+from es.name_validation import ID_MAX
 from nodes.replication.datadir import create_data_directories
 from nodes.rooms.faculty import io_shell, program_registry
 from nodes.rooms.faculty.program_registry import FILE_NAME, PROGRAMS_MAX, ProgramRegistry, RegistryDamaged
 from ops.config.directory import prepare_cluster
 from ops.config.machines import config_with_hosts
 from ops.errors import INTEGRITY, classify_error
-from projections.rooms.domain.limits import ID_MAX
 from tests.unit.ops.command import REPOSITORY
 
 FORMAT_2 = REPOSITORY / "tests/replay/registries/format-2.json.gz"

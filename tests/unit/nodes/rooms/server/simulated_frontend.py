@@ -11,7 +11,7 @@ from nodes.rooms.principals import Principal, principal
 from nodes.rooms.server.frontend_core import CommittedAlert, FrontendCore, ProgramNameMismatch
 from nodes.rooms.server.metrics import ServerMetrics
 from nodes.rooms.server.worker_protocol import decode_job, encode_job
-from nodes.rooms.wire.schema import CloseRequest, CorrectRequest, OpenRequest, ReleaseRequest, ServerRequest
+from nodes.rooms.wire.messages import CloseRequest, CorrectRequest, OpenRequest, ReleaseRequest, ServerRequest
 from nodes.transport.encoding import Encoding, pack_single_payload
 from projections.rooms.commands import Answer, Reserve
 from tests.unit.nodes.simulated_server import SimulatedServers

@@ -10,12 +10,11 @@ import pytest
 import zmq
 
 from es.replication.clock_reading import ClockReading
-from nodes.process.loop import Loop
+from nodes.process.loop import Loop, Socket
 from nodes.rooms.server.broker import IPC_PATH_MAX, WAITING_BYTES_MAX, Broker, WorkerSlot
 from nodes.rooms.server.worker_protocol import DECODED, READY, pack, unpack
 from nodes.transport import sockets
 from nodes.transport.encoding import SMALL_BYTES
-from nodes.transport.sockets import Socket
 from tests.process.running_cluster import wait_for
 from tests.waiting import WITHIN_S
 

@@ -11,7 +11,7 @@ from structlog.testing import capture_logs
 from nodes.config.cluster import RateLimits
 from nodes.keys.public_keys import add_to_allow_list, new_keys, remove_from_allow_list
 from nodes.keys.secret_keys import save_secret
-from nodes.process.loop import Loop
+from nodes.process.loop import Loop, Socket
 from nodes.rooms import principals
 from nodes.rooms.latency_file import LatencyFileWriter
 from nodes.rooms.permissions import ROLES
@@ -19,11 +19,11 @@ from nodes.rooms.server.broker import Broker
 from nodes.rooms.server.frontend import Frontend
 from nodes.rooms.server.metrics import OVERLOAD
 from nodes.rooms.server.overload import LOOK_US, QUIET_US, REFUSALS
-from nodes.transport import authorization, rejection_log, sockets
+from nodes.transport import rejection_log, sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.curve import CurveSecurity
 from nodes.transport.listener import PEER_GONE, Listener
-from nodes.transport.sockets import Socket
+from nodes.transport.listener_names import REQUESTS
 from projections.rooms.commands import BUSY
 from tests.unit.nodes.rooms.server.simulated_frontend import CIE, ENDPOINTS, LIB, SOL, SimulatedFrontend, msgpack
 
@@ -68,7 +68,7 @@ class FrontendHarness:
         router = sockets.bind_request_router(self.context, "tcp://127.0.0.1:*", self.security)
         self.endpoint = sockets.bound_endpoint(router)
         self.frontend.door = Listener(
-            authorization.REQUESTS, router, self.authenticator, self.loop, self.context, self.frontend.on_ready
+            REQUESTS, router, self.authenticator, self.loop, self.context, self.frontend.on_ready
         )
         self.clients: list[Socket] = []
 
@@ -117,7 +117,7 @@ class FrontendHarness:
         self.frontend.door.disconnect_revoked()
 
     def revoked_count(self) -> int:
-        return self.authenticator.refusals.counts[authorization.REQUESTS, rejection_log.REVOKED]
+        return self.authenticator.refusals.counts[REQUESTS, rejection_log.REVOKED]
 
     def close(self) -> None:
         for socket in self.clients:
@@ -157,7 +157,7 @@ def test_operator_requests_are_executed_and_its_connections_share_one_queue(harn
     harness.admit()
     statuses = [answer.status for effect in harness.servers.answers for _, answer, _ in effect.answers]
     assert statuses == ["ACCEPTED", "INVALID"]
-    assert harness.authenticator.refusals.counts[authorization.REQUESTS, rejection_log.IDENTITY] == 0
+    assert harness.authenticator.refusals.counts[REQUESTS, rejection_log.IDENTITY] == 0
 
 
 def test_reply_to_a_revoked_key_is_not_sent(harness: FrontendHarness) -> None:

@@ -8,7 +8,7 @@ from nodes.rooms import wire
 from nodes.rooms.principals import principal
 from nodes.rooms.server.frontend_core import ProgramNameMismatch
 from nodes.rooms.server.metrics import LEGS, PATTERNS, TERMS_SHOWN_MAX, ServerMetrics
-from nodes.rooms.wire.schema import SERVER_STATUSES, Res
+from nodes.rooms.wire.messages import SERVER_STATUSES, Res
 from nodes.transport.encoding import Encoding, parse
 from ops.lab.sim.small_rooms_config import HOLD_MS
 from projections.rooms.commands import Answer, Proposal, Reserve

@@ -5,12 +5,12 @@ import pytest
 from nodes.rooms import wire
 from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.principals import faculty, principal
+from nodes.rooms.wire.messages import DatesRequest, PlacementsRequest, ReleaseRequest, TermChangeReply
 from nodes.rooms.wire.older_releases import ignored_fields
-from nodes.rooms.wire.schema import DatesRequest, PlacementsRequest, ReleaseRequest, TermChangeReply
-from projections.rooms import machine
 from projections.rooms.commands import Amendment, Days
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.events import NAME
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.undo import inverse_of, last_correction
 from tests.unit.nodes.rooms.server.simulated_frontend import ACK, SOL, SimulatedFrontend, msgpack
@@ -41,7 +41,7 @@ class Server:
         return self.ask(SOL._replace(fit=requirements, accept=True))
 
     def requirements(self):
-        requirements, _ = self.node.fold.machines[machine.NAME].inventory.placements((SOL.faculty_id, "t1"))
+        requirements, _ = self.node.fold.machines[NAME].inventory.placements((SOL.faculty_id, "t1"))
         return requirements
 
     def history(self):

@@ -7,7 +7,7 @@ import pytest
 from nodes.rooms import wire
 from nodes.rooms.permissions import is_refused_by_log
 from nodes.rooms.principals import principal
-from nodes.rooms.wire.schema import (
+from nodes.rooms.wire.messages import (
     CloseRequest,
     CorrectRequest,
     DatesRequest,
@@ -15,8 +15,8 @@ from nodes.rooms.wire.schema import (
     PlacementsRequest,
     ReinstateRequest,
     ReleaseRequest,
-    to_wire_map,
 )
+from nodes.rooms.wire.schema import to_wire_map
 from ops.lab.sim.small_rooms_config import CATALOG
 from projections.rooms.commands import Amendment, Answer, Change
 from projections.rooms.directory.events import DirectoryActivated, FormatLevelRaised, GrantCreated, ImportStarted

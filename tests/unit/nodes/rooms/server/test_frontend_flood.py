@@ -6,7 +6,7 @@ import pytest
 
 from nodes.config.cluster import RateLimits
 from nodes.rooms.server.frontend_core import ABANDONED, BACKLOG_FULL, TURN_REQUESTS_MAX, UNDER_WAY_MAX
-from nodes.rooms.wire.schema import Res
+from nodes.rooms.wire.messages import Res
 from nodes.transport.encoding import ARRAY_MESSAGES_MAX
 from nodes.transport.fair_queue import QUEUE_MESSAGES_MAX, REFUSALS_MAX
 from projections.rooms.commands import Proposal

@@ -8,7 +8,7 @@ from prometheus_client import CollectorRegistry
 from nodes.rooms import wire
 from nodes.rooms.permissions import ROLES
 from nodes.rooms.principals import Principal, faculty, principal
-from nodes.rooms.wire.schema import (
+from nodes.rooms.wire.messages import (
     CloseRequest,
     CorrectRequest,
     OpenRequest,

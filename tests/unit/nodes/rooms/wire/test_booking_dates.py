@@ -10,18 +10,18 @@ from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.server import worker_protocol
 from nodes.rooms.wire.field_types import HOURS
 from nodes.rooms.wire.fields import check_unknown_fields
-from nodes.rooms.wire.messages import ReinstateRequest
-from nodes.rooms.wire.older_releases import ignored_fields, too_old_refusal
-from nodes.rooms.wire.schema import (
+from nodes.rooms.wire.messages import (
     InvalidMessage,
     PlacementsRequest,
     ProgramRequest,
     Receipt,
+    ReinstateRequest,
     ReleaseRequest,
     Res,
     TermChangeReply,
-    fields_of,
 )
+from nodes.rooms.wire.older_releases import ignored_fields, too_old_refusal
+from nodes.rooms.wire.schema import fields_of
 from nodes.transport.encoding import DEPTH_MAX, Encoding, pack_single_payload
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, Days, Proposal, Reserve
 from projections.rooms.domain.meeting_times import parse_meeting_times, week_mask

@@ -11,11 +11,11 @@ from nodes.rooms.clients.operator_client import correction_request, payload_of
 from nodes.rooms.permissions import why_forbidden
 from nodes.rooms.principals import Principal
 from nodes.rooms.server.worker_protocol import encode_job, from_tagged_tuple, pack, to_tagged_tuple, unpack
-from nodes.rooms.wire.schema import CorrectRequest, DatesRequest, InvalidMessage, PlacementsRequest, TermChangeReply
+from nodes.rooms.wire.messages import CorrectRequest, DatesRequest, InvalidMessage, PlacementsRequest, TermChangeReply
 from nodes.transport.encoding import Encoding
 from ops.config.catalog_file import create_configured_machine
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, PlacementChange, Reserve, RoomPeriod
-from projections.rooms.decisions.requested_changes import PLACEMENT_CHANGES_MAX
+from projections.rooms.domain.limits import PLACEMENT_CHANGES_MAX
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import Requirements

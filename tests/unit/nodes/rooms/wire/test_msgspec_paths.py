@@ -8,12 +8,13 @@ import pytest
 
 from nodes.rooms.wire import schema
 from nodes.rooms.wire.fields import FieldError, read_each_field
+from nodes.rooms.wire.requirement_fields import FIT
 from nodes.transport.encoding import MapWithDuplicateKeys, UnreadablePayload, parse
 from projections.rooms.domain.limits import ROOMS_MAX
 
 SIMPLE_TYPES = {
     field.field_type: f"{shape.kind.__name__}.{field.name}"
-    for shape in (*schema.SHAPES.values(), schema.RES_WITH_ROOMS, schema.FIT)
+    for shape in (*schema.SHAPES.values(), schema.RES_WITH_ROOMS, FIT)
     for field in shape.fields
     if field.field_type.annotation is not None
 }
@@ -90,7 +91,7 @@ def outcome_of(read, *arguments):
 
 
 @pytest.mark.parametrize(
-    "shape", [*schema.SHAPES.values(), schema.RES_WITH_ROOMS, schema.FIT], ids=lambda shape: shape.kind.__name__
+    "shape", [*schema.SHAPES.values(), schema.RES_WITH_ROOMS, FIT], ids=lambda shape: shape.kind.__name__
 )
 def test_generated_reader_agrees_with_the_field_by_field_reader(shape):
     random, accepted_count = Random(1), 0

@@ -8,7 +8,7 @@ import pytest
 
 from nodes.rooms import wire
 from nodes.rooms.server.worker_protocol import from_tagged_tuple, pack, to_tagged_tuple, unpack
-from nodes.rooms.wire.schema import (
+from nodes.rooms.wire.messages import (
     CloseRequest,
     DroppedMessage,
     InvalidMessage,

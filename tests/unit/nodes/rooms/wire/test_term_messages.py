@@ -8,7 +8,7 @@ import pytest
 from nodes.rooms import wire
 from nodes.rooms.clients.operator_client import payload_of
 from nodes.rooms.server.worker_protocol import from_tagged_tuple, pack, to_tagged_tuple, unpack
-from nodes.rooms.wire.schema import CorrectRequest, InvalidMessage, OpenRequest, Receipt, TermChangeReply
+from nodes.rooms.wire.messages import CorrectRequest, InvalidMessage, OpenRequest, Receipt, TermChangeReply
 from nodes.transport.encoding import Encoding
 from projections.rooms.commands import Change
 from projections.rooms.domain.catalog import OwningFaculty, Room

@@ -5,7 +5,7 @@ import shlex
 import pytest
 
 from nodes.rooms.client.sender import Sender
-from nodes.rooms.wire.schema import ProgramRequest, Res
+from nodes.rooms.wire.messages import ProgramRequest, Res
 from ops.commands.rooms.bookings import request as command
 from ops.services.bookings.submit import ignored_requirements_warning
 from projections.rooms.domain.meeting_times import parse_meeting_times

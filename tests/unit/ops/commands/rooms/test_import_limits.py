@@ -4,12 +4,14 @@ from pathlib import Path
 
 import pytest
 
+from es.name_validation import ID_MAX
 from ops.lab.scratch_directory import find_free_base_port
 from ops.services.imports.list_import import find_exceeded_limit
 from projections.rooms.domain.catalog import default_catalog
-from projections.rooms.domain.limits import ID_MAX, Quotas
+from projections.rooms.domain.limits import Quotas
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.planning.preview import ImportedRequest, ImportPreview
+from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.preview import ImportPreview
 from tests.unit.ops.command import aulario
 from tests.unit.rooms.driver import Driver
 

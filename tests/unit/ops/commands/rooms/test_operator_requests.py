@@ -19,7 +19,7 @@ from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import LmdbLog
 from nodes.rooms import wire
 from nodes.rooms.clients.program_client import NOT_LET_IN
-from nodes.rooms.wire.schema import CloseRequest, Receipt, ReleaseRequest, Res, TermClosedReply
+from nodes.rooms.wire.messages import CloseRequest, Receipt, ReleaseRequest, Res, TermClosedReply
 from nodes.transport import sockets
 from nodes.transport.curve import OPEN
 from nodes.transport.encoding import Encoding

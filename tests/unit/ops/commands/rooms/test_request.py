@@ -13,13 +13,13 @@ from unicodedata import normalize
 
 import pytest
 
+from es.name_validation import TEXT_CHARS_MAX
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.program_client import NOT_LET_IN, NoAnswer
-from nodes.rooms.wire.schema import ProgramRequest, Receipt, Res
+from nodes.rooms.wire.messages import ProgramRequest, Receipt, Res
 from ops.commands.rooms.bookings.request import _connection_advice, _result_lines
 from ops.config.cluster_options import ClusterOptions
 from ops.config.directory import config_in_force
-from projections.rooms.domain.limits import TEXT_CHARS_MAX
 from tests.unit.ops.command import REPOSITORY, aulario, json_lines
 from tests.unit.ops.in_process_command import run
 from tests.waiting import WITHIN_S

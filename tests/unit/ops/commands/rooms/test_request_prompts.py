@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from nodes.rooms.wire.schema import ProgramRequest, Res
+from nodes.rooms.wire.messages import ProgramRequest, Res
 from ops.commands.rooms.bookings.request_prompts import resolve_mistake_warning
 
 REQUEST = ProgramRequest("fisica", 2, 0, None, "t1", checks=True)

@@ -10,7 +10,8 @@ import pytest
 
 from ops.services.imports.continuation import import_digest
 from projections.rooms.audit.checker import check_rooms
-from projections.rooms.planning.preview import ImportedRequest, ImportOptions
+from projections.rooms.planning.import_options import ImportOptions
+from projections.rooms.planning.imported_request import ImportedRequest
 from tests.laws.campus import TERM, Campus, opened_campus, run_command
 from tests.laws.timetable import read_timetable
 

@@ -11,8 +11,8 @@ from python_calamine import CalamineWorkbook
 from xlsxwriter import Workbook
 
 from ops.lists.answers.meanings import Answers, parse_value_option
-from ops.lists.list_options import ListOptions
-from ops.lists.requests import TermDetails, read_list
+from ops.lists.list_options import ListOptions, TermDetails
+from ops.lists.requests import read_list
 from ops.services.imports.list_reader import ReadOptions
 from ops.services.imports.row_matching import TermRequests
 from ops.services.imports.write_back import copy_file_with_rooms

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from nodes.rooms.principals import principal
-from nodes.rooms.wire.schema import CloseRequest, ProgramRequest
+from nodes.rooms.wire.messages import CloseRequest, ProgramRequest
 from ops.commands.rooms import operator_requests as asking
 from ops.commands.rooms.bookings import release as release_module
 from ops.commands.rooms.bookings import request

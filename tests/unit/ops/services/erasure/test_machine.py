@@ -27,7 +27,7 @@ from nodes.rooms.import_status.file import RunningImport
 from nodes.rooms.import_status.model import ImportStatus
 from nodes.rooms.principals import REQUESTER
 from ops.cluster.grants.files import GrantFiles
-from ops.cluster.grants.model import FEED, LINK, AccessGrant
+from ops.cluster.grants.model import AccessGrant
 from ops.config.directory import config_in_force
 from ops.errors import OperationError
 from ops.services.erasure import event_parts
@@ -37,6 +37,7 @@ from ops.web.mail.relay import Draft
 from ops.web.mail.retry_queue import OutgoingMessage, RetryQueue
 from projections.rooms.directory.erasure import pseudonym_of
 from projections.rooms.directory.events import RolesAssigned
+from projections.rooms.directory.grants import FEED, LINK
 from projections.rooms.domain.attribution import OIDC, Attribution
 from tests.process.running_cluster import REPOSITORY
 from tests.unit.ops.command import aulario

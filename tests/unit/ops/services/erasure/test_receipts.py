@@ -6,12 +6,12 @@ import pytest
 
 from ops.log.audit import erasure_may_explain
 from ops.services.erasure.rewrite import LogRewriter
-from projections.rooms.audit.checker import (
+from projections.rooms.audit.checker import check_rooms
+from projections.rooms.audit.client_observations import (
     ObservedAllocation,
     ObservedResult,
     ObservedTermChange,
     ObservedTermClose,
-    check_rooms,
 )
 from projections.rooms.commands import Change, CloseTerm
 from projections.rooms.directory.erasure import find_erasure_orders

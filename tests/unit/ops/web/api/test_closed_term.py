@@ -8,7 +8,7 @@ import pytest
 
 from nodes.config.cluster import single_host_config
 from nodes.rooms.principals import principal
-from ops.cluster.grants.model import TOKEN, AccessGrant
+from ops.cluster.grants.model import AccessGrant
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.reading.door_sign import DayQuery, get_day
 from ops.web.api.reading.meetings import CalendarQuery, MeetingQuery, get_calendar, list_meetings
@@ -16,6 +16,7 @@ from ops.web.api.reading.requests import RequestFilters, list_requests
 from ops.web.api.reading.rooms import RoomQuery, list_rooms
 from ops.web.live.log_follower import LogFollower
 from projections.rooms.commands import CloseTerm
+from projections.rooms.directory.grants import TOKEN
 from tests.unit.rooms.fall_campus import ANA, MO_WE, TERM, FallCampus
 
 

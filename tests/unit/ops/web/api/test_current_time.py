@@ -7,12 +7,13 @@ import pytest
 
 from nodes.config.cluster import single_host_config
 from nodes.rooms.principals import principal
-from ops.cluster.grants.model import TOKEN, AccessGrant
+from ops.cluster.grants.model import AccessGrant
 from ops.config import time_zone
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.reading.door_sign import DayQuery, get_day
 from ops.web.api.reading.rooms import RoomQuery, list_rooms
 from ops.web.live.log_follower import LogFollower
+from projections.rooms.directory.grants import TOKEN
 from tests.unit.rooms.fall_campus import MO_WE, TERM, FallCampus
 
 ZONE = ZoneInfo("America/New_York")

@@ -9,7 +9,8 @@ from nodes.rooms import wire
 from nodes.rooms.faculty.effects import AnswerProgram
 from nodes.rooms.server import worker_protocol
 from nodes.rooms.wire.fields import check_unknown_fields
-from nodes.rooms.wire.schema import InvalidMessage, Res, decode_server_answer, fields_of
+from nodes.rooms.wire.messages import InvalidMessage, Res
+from nodes.rooms.wire.schema import decode_server_answer, fields_of
 from nodes.transport.encoding import DEPTH_MAX, Encoding
 from ops.text.refusals import translate_refusal
 from ops.text.translations import get_translations
