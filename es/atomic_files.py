@@ -1,4 +1,4 @@
-"""Internal: write, copy and remove settings, keys and similar files, so that each change survives a power cut.
+"""Write, copy and remove settings, keys and similar files, so that each change survives a power cut.
 
 Every function returns only when its change is on disk, so changes become durable in the order of the calls. All raise
 `OSError` on failure.

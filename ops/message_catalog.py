@@ -1,4 +1,4 @@
-"""Internal: load the message templates in `ops/data/web.LANGUAGE.toml`."""
+"""Load the message templates in `ops/data/web.LANGUAGE.toml`."""
 
 import re
 import tomllib

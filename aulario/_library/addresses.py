@@ -1,4 +1,4 @@
-"""Internal: the addresses of a cluster's web interfaces, and the rules for sending a token to them."""
+"""The addresses of a cluster's web interfaces, and the rules for sending a token to them."""
 
 import os
 import re

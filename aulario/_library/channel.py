@@ -1,4 +1,4 @@
-"""Internal: the interface through which a client's calls travel, and the encoding of their arguments."""
+"""The interface through which a client's calls travel, and the encoding of their arguments."""
 
 import json
 import operator

@@ -1,4 +1,4 @@
-"""Internal: the classes that a program calls. Each method passes its arguments to a channel, whose peer checks them."""
+"""The classes that a program calls. Each method passes its arguments to a channel, whose peer checks them."""
 
 import operator
 import os

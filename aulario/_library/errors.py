@@ -1,4 +1,4 @@
-"""Internal: the exceptions of the Python interface."""
+"""The exceptions of the Python interface."""
 
 
 class Error(Exception):

@@ -1,4 +1,4 @@
-"""Internal: read the events after a position from this machine's logs, and wait for more, in the worker process."""
+"""Read the events after a position from this machine's logs, and wait for more, in the worker process."""
 
 import gc
 import time

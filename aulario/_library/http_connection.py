@@ -1,4 +1,4 @@
-"""Internal: an HTTP connection that any thread can interrupt, and that detects a hung web interface."""
+"""An HTTP connection that any thread can interrupt, and that detects a hung web interface."""
 
 import socket
 from collections.abc import Callable, Mapping

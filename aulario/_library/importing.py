@@ -1,4 +1,4 @@
-"""Internal: import a section list, in the worker process."""
+"""Import a section list, in the worker process."""
 
 from functools import partial
 from typing import Any

@@ -1,4 +1,4 @@
-"""Internal: share a client's channels between threads, and keep a forked child away from its parent's."""
+"""Share a client's channels between threads, and keep a forked child away from its parent's."""
 
 import os
 import threading

@@ -1,4 +1,4 @@
-"""Internal: call the functions of a worker process. Arguments travel as JSON, and replies as pickles."""
+"""Call the functions of a worker process. Arguments travel as JSON, and replies as pickles."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""Internal: read bookings and events, in the worker process."""
+"""Read bookings and events, in the worker process."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress

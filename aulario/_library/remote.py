@@ -1,4 +1,4 @@
-"""Internal: send a client's calls to the HTTP API, and repeat them at the next address after a temporary failure."""
+"""Send a client's calls to the HTTP API, and repeat them at the next address after a temporary failure."""
 
 import dataclasses
 import math

@@ -1,4 +1,4 @@
-"""Internal: the values that the Python interface returns. Times are in the cluster's time zone."""
+"""The values that the Python interface returns. Times are in the cluster's time zone."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field

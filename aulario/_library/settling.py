@@ -1,4 +1,4 @@
-"""Internal: list and answer the questions of imports, in the worker process."""
+"""List and answer the questions of imports, in the worker process."""
 
 from typing import Annotated, Any, Literal
 

@@ -1,4 +1,4 @@
-"""Internal: the worker process, which checks each call's arguments, runs it, and converts its errors."""
+"""The worker process, which checks each call's arguments, runs it, and converts its errors."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""Internal: call the use cases of bookings and send their plans, in the worker process."""
+"""Call the use cases of bookings and send their plans, in the worker process."""
 
 import pickle
 import time

@@ -1,4 +1,4 @@
-"""Internal: detect that an open file is no longer at its path. Writes to it still succeed, but a restart loses them."""
+"""Detect that an open file is no longer at its path. Writes to it still succeed, but a restart loses them."""
 
 import os
 from pathlib import Path

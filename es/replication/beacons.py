@@ -1,4 +1,4 @@
-"""Internal: the stamps and the pacing of the primary's beacons (R7, R9)."""
+"""The stamps and the pacing of the primary's beacons (R7, R9)."""
 
 from collections.abc import Iterable
 

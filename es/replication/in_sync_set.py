@@ -1,4 +1,4 @@
-"""Internal: the in-sync set that a server requests when it claims an epoch or changes members (R3 to R5, R12, R20)."""
+"""The in-sync set that a server requests when it claims an epoch or changes members (R3 to R5, R12, R20)."""
 
 from collections.abc import Collection
 

@@ -1,4 +1,4 @@
-"""Internal: what a server knows about log time before it becomes primary (R13)."""
+"""What a server knows about log time before it becomes primary (R13)."""
 
 from es.replication.clock_reading import ClockReading
 

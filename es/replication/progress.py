@@ -1,4 +1,4 @@
-"""Internal: what the primary knows about its backups (R1 to R3, R7, R12). Nothing here sends a message or writes."""
+"""What the primary knows about its backups (R1 to R3, R7, R12). Nothing here sends a message or writes."""
 
 from collections import deque
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""Internal: the primary's queue of reads that wait for a commit and for the backups' confirmation (R7)."""
+"""The primary's queue of reads that wait for a commit and for the backups' confirmation (R7)."""
 
 from collections import deque
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""Internal: the witness's test for a primary that sends heartbeats but cannot commit (R21).
+"""The witness's test for a primary that sends heartbeats but cannot commit (R21).
 
 A working primary removes a backup that keeps asking to take over, because that backup no longer acknowledges in time.
 A primary that fails to do so is stuck. The verdict only permits a takeover (R5), so a wrong one loses nothing.

@@ -1,4 +1,4 @@
-"""Internal: when a server sends heartbeats and pre-votes to the witness (R5, R9, R15)."""
+"""When a server sends heartbeats and pre-votes to the witness (R5, R9, R15)."""
 
 from typing import Final
 

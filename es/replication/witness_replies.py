@@ -1,4 +1,4 @@
-"""Internal: distinguish the witness's reply to a handover notice from its replies to other requests (R11).
+"""Distinguish the witness's reply to a handover notice from its replies to other requests (R11).
 
 Only the reply to the notice shows that the witness's disk works, but replies do not identify their request. If n other
 requests are unanswered, at least one of the next n + 1 replies must answer a notice.

@@ -1,4 +1,4 @@
-"""Internal: check that a cluster serves while faults remain, as in the liveness mode of TigerBeetle's simulator.
+"""Check that a cluster serves while faults remain, as in the liveness mode of TigerBeetle's simulator.
 
 A *core* is the witness and `min_copies` servers, one of them in sync. Only the core is healed. A cluster that cannot
 serve then violates liveness, unless it has met one of the limits that R21 states.

@@ -1,4 +1,4 @@
-"""Internal: a server that reads under a lease, as release 0.4.0 does, for simulating a rolling upgrade."""
+"""A server that reads under a lease, as release 0.4.0 does, for simulating a rolling upgrade."""
 
 from typing import Any
 

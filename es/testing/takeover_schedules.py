@@ -1,4 +1,4 @@
-"""Internal: hand-written schedules in which the primary seems gone or stuck (R5, R7, R21), by the mutant detected."""
+"""Hand-written schedules in which the primary seems gone or stuck (R5, R7, R21), by the mutant detected."""
 
 _READ_AT_DEPOSED_PRIMARY = """
 > run 1010

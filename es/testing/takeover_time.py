@@ -1,4 +1,4 @@
-"""Internal: check that a new primary continues the log time of its predecessor (R13)."""
+"""Check that a new primary continues the log time of its predecessor (R13)."""
 
 import math
 

@@ -1,4 +1,4 @@
-"""Internal: the `[web.oidc]` table of `aulario.toml`. `schema.OIDC` describes its keys."""
+"""The `[web.oidc]` table of `aulario.toml`. `schema.OIDC` describes its keys."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, fields

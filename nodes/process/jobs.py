@@ -1,4 +1,4 @@
-"""Internal: the outcome of a background job, which `/status` and the metrics report in the same way for every job."""
+"""The outcome of a background job, which `/status` and the metrics report in the same way for every job."""
 
 import json
 import time

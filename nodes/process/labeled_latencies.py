@@ -1,4 +1,4 @@
-"""Internal: a latency histogram whose series are created on first use."""
+"""A latency histogram whose series are created on first use."""
 
 import math
 import time

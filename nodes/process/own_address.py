@@ -1,4 +1,4 @@
-"""Internal: detect that this machine has lost the address on which its processes listen.
+"""Detect that this machine has lost the address on which its processes listen.
 
 Listening sockets stay open when their address is removed, so nothing else would report it before the next start.
 """

@@ -1,4 +1,4 @@
-"""Internal: what a process does differently as a service. It survives SIGHUP, and gives its log lines a priority."""
+"""What a process does differently as a service. It survives SIGHUP, and gives its log lines a priority."""
 
 import os
 import signal

@@ -1,4 +1,4 @@
-"""Internal: the longest recent time for which a primary's event loop read no messages."""
+"""The longest recent time for which a primary's event loop read no messages."""
 
 import time
 from collections.abc import Iterator

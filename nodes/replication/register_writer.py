@@ -1,4 +1,4 @@
-"""Internal: write the witness's register, and report whether its disk works."""
+"""Write the witness's register, and report whether its disk works."""
 
 import time
 from dataclasses import replace

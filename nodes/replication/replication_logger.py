@@ -1,4 +1,4 @@
-"""Log the progress of replication in plain words, so that one server's log explains what happened to it. Internal."""
+"""Log the progress of replication in plain words, so that one server's log explains what happened to it."""
 
 from es.replication.backup import BackupRole
 from es.replication.clock_reading import ClockReading

@@ -1,4 +1,4 @@
-"""Internal: keep a primary in its role while a command computes, and log the command (replication rule R9).
+"""Keep a primary in its role while a command computes, and log the command (replication rule R9).
 
 The event loop sends nothing while the application decides. A takeover needs silence at the witness too (R5), so a
 signal handler continues the heartbeats to the witness. Its timer counts processor time, and so stops if the process is

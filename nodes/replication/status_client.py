@@ -1,4 +1,4 @@
-"""Internal: fetch the `/status` of one process."""
+"""Fetch the `/status` of one process."""
 
 import json
 from socket import create_connection

@@ -1,4 +1,4 @@
-"""Internal: the remedy for a witness whose register is missing, damaged or outdated."""
+"""The remedy for a witness whose register is missing, damaged or outdated."""
 
 from nodes.config.cluster import ClusterConfig, http_address
 

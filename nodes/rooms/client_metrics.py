@@ -1,4 +1,4 @@
-"""Internal: metrics of how long clients waited, which several kinds of process export under the same names."""
+"""Metrics of how long clients waited, which several kinds of process export under the same names."""
 
 from collections.abc import Iterator
 

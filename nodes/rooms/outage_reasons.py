@@ -1,4 +1,4 @@
-"""Internal: the reasons that clients give for an outage, which one process writes and another must recognize."""
+"""The reasons that clients give for an outage, which one process writes and another must recognize."""
 
 from typing import Final
 

@@ -1,4 +1,4 @@
-"""Internal: detect from the events of an outgoing connection that the peer's process has exited.
+"""Detect from the events of an outgoing connection that the peer's process has exited.
 
 When a process exits, its operating system closes its connections and refuses new ones. A closed connection alone is not
 enough, because a firewall or proxy may reset the connections of a healthy peer.

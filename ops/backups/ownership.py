@@ -1,4 +1,4 @@
-"""Internal: give the files that root writes into a backup to the backup's owner, who must be able to update them."""
+"""Give the files that root writes into a backup to the backup's owner, who must be able to update them."""
 
 import os
 from collections.abc import Iterator

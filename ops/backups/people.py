@@ -1,4 +1,4 @@
-"""Internal: restore people from the end of a backup, so that `--at` cannot undo a removal."""
+"""Restore people from the end of a backup, so that `--at` cannot undo a removal."""
 
 from es.machine import Event
 from projections.rooms.decisions.directory_changes import owner_removed_event

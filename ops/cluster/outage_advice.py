@@ -1,4 +1,4 @@
-"""Internal: the next steps after a command could not reach the primary or a faculty."""
+"""The next steps after a command could not reach the primary or a faculty."""
 
 from ops.config.cluster_options import ClusterOptions
 lazy from ops.cluster.diagnosis.live_status import observe_cluster

@@ -1,4 +1,4 @@
-"""Internal: the key with which every web interface signs the sessions of OpenID Connect.
+"""The key with which every web interface signs the sessions of OpenID Connect.
 
 Its holder can sign in as anyone, so it is neither in the log nor in backups. The log has only revoked fingerprints.
 """

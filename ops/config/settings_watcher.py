@@ -1,4 +1,4 @@
-"""Internal: notice edits of `aulario.toml` while a process runs.
+"""Notice edits of `aulario.toml` while a process runs.
 
 The file is compared with its own earlier state, because command-line options make a process's settings differ from it.
 """

@@ -1,4 +1,4 @@
-"""Internal: prepare one of Aulario's own exports for being read as a list."""
+"""Prepare one of Aulario's own exports for being read as a list."""
 
 import re
 from contextlib import suppress

@@ -1,4 +1,4 @@
-"""Internal: decide up to which event a log is committed.
+"""Decide up to which event a log is committed.
 
 A server replies first, and stores its commit point only with its next write or heartbeat. That point alone can
 therefore miss confirmed events.

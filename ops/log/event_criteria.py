@@ -1,4 +1,4 @@
-"""Internal: the criteria that select events, and the options that set them in `log tail` and `log export`."""
+"""The criteria that select events, and the options that set them in `log tail` and `log export`."""
 
 from datetime import date
 from typing import Final, NamedTuple

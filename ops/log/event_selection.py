@@ -1,4 +1,4 @@
-"""Internal: apply `EventCriteria` to a history, for the log page, `log tail`, `log export` and `replay`."""
+"""Apply `EventCriteria` to a history, for the log page, `log tail`, `log export` and `replay`."""
 
 import re
 from collections.abc import Collection, Iterator

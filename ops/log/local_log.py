@@ -1,4 +1,4 @@
-"""Internal: choose a log on this machine, read it in a child process, and return its request history."""
+"""Choose a log on this machine, read it in a child process, and return its request history."""
 
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence

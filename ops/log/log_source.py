@@ -1,4 +1,4 @@
-"""Internal: choose the longest of a cluster's logs on this machine, and find out whether it is current."""
+"""Choose the longest of a cluster's logs on this machine, and find out whether it is current."""
 
 import time
 from collections.abc import Sequence

@@ -13,7 +13,7 @@ HEADS: Final = (
     "week.day", "week.start", "week.end", "rooms.room", "rooms.building", "request.program", "week.group",
     "rooms.seats", "request.faculty", "week.weeks",
 )  # fmt: skip
-"""Internal: the translation keys of the titles of `COLUMNS`."""
+"""The translation keys of the titles of `COLUMNS`."""
 
 BUILDING, ROOM, FACULTY, SIZE = BY = "building", "room", "faculty", "size"
 FIGURES: Final = ("hours", "hours_used", "hours_percent", "seats_percent", "hours_unknown")

@@ -1,4 +1,4 @@
-"""Internal: describe log events, for the log page and the readable rows of `log tail` and `log export`."""
+"""Describe log events, for the log page and the readable rows of `log tail` and `log export`."""
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence

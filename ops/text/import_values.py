@@ -1,4 +1,4 @@
-"""Internal: describe a list's values and problems in a few lines, for terminals and pages."""
+"""Describe a list's values and problems in a few lines, for terminals and pages."""
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence

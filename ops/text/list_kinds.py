@@ -1,4 +1,4 @@
-"""Internal: describe what an import leaves alone, or puts at risk, because a faculty may send two lists."""
+"""Describe what an import leaves alone, or puts at risk, because a faculty may send two lists."""
 
 from collections.abc import Sequence
 from typing import Final

@@ -1,4 +1,4 @@
-"""Internal: describe the rows of a list whose dates lie outside the term."""
+"""Describe the rows of a list whose dates lie outside the term."""
 
 from ops.lists.courses.rows_outside_term import RowsOutsideTerm
 from ops.text.dates import date_with_year_in_words

@@ -1,4 +1,4 @@
-"""Internal: the translations of pages, mail and the chat, which word their sentences without a year's name."""
+"""The translations of pages, mail and the chat, which word their sentences without a year's name."""
 
 from collections.abc import Mapping
 from contextlib import suppress

@@ -1,4 +1,4 @@
-"""Internal: describe a change of the question that an import left with a booking."""
+"""Describe a change of the question that an import left with a booking."""
 
 from ops.text.translations import Translations
 from projections.rooms.domain.origin import Origin

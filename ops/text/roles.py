@@ -1,4 +1,4 @@
-"""Internal: name the roles of a person or link."""
+"""Name the roles of a person or link."""
 
 from collections.abc import Collection, Mapping
 from typing import Final

@@ -1,4 +1,4 @@
-"""Internal: the name under which pages show a term."""
+"""The name under which pages show a term."""
 
 from ops.text.translations import Translations
 from projections.rooms.domain.years import first_day_in_name, last_day_of_year

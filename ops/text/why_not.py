@@ -1,4 +1,4 @@
-"""Internal: say why a booking did not get a room, for `explain --why-not` and the booking's page."""
+"""Say why a booking did not get a room, for `explain --why-not` and the booking's page."""
 
 from ops.text.actors import person_in_words, role_in_words
 from ops.text.dates import requested_times_in_words

@@ -1,4 +1,4 @@
-"""Internal: lower the priority of a web interface's long computations.
+"""Lower the priority of a web interface's long computations.
 
 The interface itself keeps the normal priority, because it answers 503 unless it confirms its reads in time.
 """

@@ -1,4 +1,4 @@
-"""Internal: accept the web interface's connections, and bound their number and the time for a request.
+"""Accept the web interface's connections, and bound their number and the time for a request.
 
 uvicorn has no deadline for a request, and sees a TLS connection only after its handshake. At its own limit, it refuses
 new visitors instead of closing idle connections.

@@ -1,4 +1,4 @@
-"""Internal: time HTTP responses by route pattern, and those to writes separately."""
+"""Time HTTP responses by route pattern, and those to writes separately."""
 
 import time
 from collections.abc import Iterator

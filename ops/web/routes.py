@@ -1,4 +1,4 @@
-"""Internal: routes that declare who may use them. The site refuses to start with any other kind of route."""
+"""Routes that declare who may use them. The site refuses to start with any other kind of route."""
 
 from collections.abc import Callable, Sequence
 from enum import Enum, auto

@@ -1,4 +1,4 @@
-"""Internal: keep compiled templates on disk, so that a web interface starts without compiling them.
+"""Keep compiled templates on disk, so that a web interface starts without compiling them.
 
 The files are executable code. They are loaded only if they and their folder belong to this process's user, and no
 other user can write them. After any error, the template is compiled as if there were no cache.

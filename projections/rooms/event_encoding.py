@@ -1,4 +1,4 @@
-"""Internal: the stored form of events, with their versions, attributions and stamps.
+"""The stored form of events, with their versions, attributions and stamps.
 
 Only this module knows that a stored version also says whether the body ends with an attribution or a stamp.
 """

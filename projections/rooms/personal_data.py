@@ -1,4 +1,4 @@
-"""Internal: which fields of the events hold personal data. Visibility, erasure and the manual follow this declaration.
+"""Which fields of the events hold personal data. Visibility, erasure and the manual follow this declaration.
 
 Every field that can hold text is declared in FIELDS, and a test fails for one that is not. No decision about a booking
 uses this module. Auditors keep event digests for years, so a released field must stay personal or not personal.

@@ -1,4 +1,4 @@
-"""Internal: deliberate bugs (mutants) in the guards that let a backup take over without waiting (R5, R7)."""
+"""Deliberate bugs (mutants) in the guards that let a backup take over without waiting (R5, R7)."""
 
 from typing import Any
 

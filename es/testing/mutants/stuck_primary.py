@@ -1,4 +1,4 @@
-"""Internal: deliberate bugs (mutants) in the rule that replaces a stuck primary (R21)."""
+"""Deliberate bugs (mutants) in the rule that replaces a stuck primary (R21)."""
 
 from es.replication.backup import BackupRole
 from es.replication.stuck_primary import StuckPrimaryDetector

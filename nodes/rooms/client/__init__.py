@@ -1,1 +1,1 @@
-"""Internal: the one path on which commands, pages, the API, imports and mail send. Start with `sender.Sender`."""
+"""The one path on which commands, pages, the API, imports and mail send. Start with `sender.Sender`."""

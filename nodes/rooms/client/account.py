@@ -1,4 +1,4 @@
-"""Internal: the operating system account that the log names for a command."""
+"""The operating system account that the log names for a command."""
 
 import getpass
 import os

@@ -1,4 +1,4 @@
-"""Internal: one message to the primary, from its first attempt until its result. This module does no I/O."""
+"""One message to the primary, from its first attempt until its result. This module does no I/O."""
 
 from collections.abc import Callable
 from typing import Final, TypeAlias

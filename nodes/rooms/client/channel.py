@@ -1,4 +1,4 @@
-"""Internal: send calls in order on one link to each server, and retry each until it has a result."""
+"""Send calls in order on one link to each server, and retry each until it has a result."""
 
 from collections.abc import Callable, Iterable
 

@@ -1,4 +1,4 @@
-"""Internal: a kept connection to the primary, which carries every kind of request.
+"""A kept connection to the primary, which carries every kind of request.
 
 A background thread owns the sockets. Requests share one channel, so they travel in common arrays and arrive in order.
 A request takes another channel only if its transaction id is in use on the first.

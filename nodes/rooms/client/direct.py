@@ -1,4 +1,4 @@
-"""Internal: a cluster's client. It adds heartbeats, key changes and bookings to a connection to the primary."""
+"""A cluster's client. It adds heartbeats, key changes and bookings to a connection to the primary."""
 
 from collections import Counter, deque
 from collections.abc import Callable, Iterable

@@ -1,4 +1,4 @@
-"""Internal: ask the primary for its position, a receipt that covers everything confirmed before the question."""
+"""Ask the primary for its position, a receipt that covers everything confirmed before the question."""
 
 import time
 from collections.abc import Iterator

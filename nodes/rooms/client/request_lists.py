@@ -1,4 +1,4 @@
-"""Internal: send a list of requests for rooms, with the same results as if they were sent one by one."""
+"""Send a list of requests for rooms, with the same results as if they were sent one by one."""
 
 from collections.abc import Callable, Sequence
 from contextlib import suppress

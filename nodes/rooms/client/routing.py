@@ -1,4 +1,4 @@
-"""Internal: choose the key, the path and the attribution of a message. This module does no I/O."""
+"""Choose the key, the path and the attribution of a message. This module does no I/O."""
 
 from collections.abc import Mapping
 from typing import Any, NamedTuple

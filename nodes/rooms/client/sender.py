@@ -1,4 +1,4 @@
-"""Internal: send messages for a caller, with retries."""
+"""Send messages for a caller, with retries."""
 
 import os
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence

@@ -1,4 +1,4 @@
-"""Internal: a client's socket to one server, and the replies that may still arrive on it."""
+"""A client's socket to one server, and the replies that may still arrive on it."""
 
 from collections.abc import Callable, Sequence
 from typing import Final

@@ -1,1 +1,1 @@
-"""Internal: the outcomes of unattended imports. The log cannot show them, because an unchanged list logs nothing."""
+"""The outcomes of unattended imports. The log cannot show them, because an unchanged list logs nothing."""

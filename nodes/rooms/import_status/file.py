@@ -1,4 +1,4 @@
-"""Internal: the file of import statuses in a server's directory (docs/reference/storage.md).
+"""The file of import statuses in a server's directory (docs/reference/storage.md).
 
 A killed import cannot record its failure. So an import first stores an UNFINISHED status under `running`, and locks a
 file of its own until it ends. That status counts once the lock file is there but no longer locked.

@@ -1,4 +1,4 @@
-"""Internal: summarize the statuses of all lists as the background job `import`."""
+"""Summarize the statuses of all lists as the background job `import`."""
 
 from collections.abc import Callable, Sequence
 from typing import Final

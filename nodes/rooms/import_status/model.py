@@ -1,4 +1,4 @@
-"""Internal: the outcome of a list's latest unattended import, and which earlier outcomes it replaces."""
+"""The outcome of a list's latest unattended import, and which earlier outcomes it replaces."""
 
 from collections.abc import Iterable
 from enum import StrEnum

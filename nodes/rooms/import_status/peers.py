@@ -1,4 +1,4 @@
-"""Internal: copy the import statuses of servers on other machines.
+"""Copy the import statuses of servers on other machines.
 
 An import writes only to its own machine. With the copies, every machine shows it, and a success on one machine clears a
 failure on another, as behind a load balancer.

@@ -1,4 +1,4 @@
-"""Internal: the primary's time for each write, by operation and by kind of client."""
+"""The primary's time for each write, by operation and by kind of client."""
 
 from collections.abc import Iterator
 from typing import Any, NamedTuple

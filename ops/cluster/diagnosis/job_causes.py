@@ -1,4 +1,4 @@
-"""Internal: warnings about background jobs that fail or are overdue."""
+"""Warnings about background jobs that fail or are overdue."""
 
 from collections.abc import Iterator
 from typing import Final

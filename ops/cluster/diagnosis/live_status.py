@@ -1,4 +1,4 @@
-"""Internal: fetch the status that a command needs for a diagnosis."""
+"""Fetch the status that a command needs for a diagnosis."""
 
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress

@@ -1,4 +1,4 @@
-"""Internal: the Prometheus job that probes a cluster's public address through the blackbox exporter."""
+"""The Prometheus job that probes a cluster's public address through the blackbox exporter."""
 
 from typing import Final, NamedTuple
 from urllib.parse import SplitResult, urlsplit

@@ -1,4 +1,4 @@
-"""Internal: `aulario erase`, which carries out erasure orders on one machine."""
+"""`aulario erase`, which carries out erasure orders on one machine."""
 
 from collections.abc import Sequence
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Internal: share one `LocalLog` among the steps of a command, so that it replays the log only once."""
+"""Share one `LocalLog` among the steps of a command, so that it replays the log only once."""
 
 import click
 

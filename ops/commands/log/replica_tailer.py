@@ -1,4 +1,4 @@
-"""Internal: follow the logs of several servers as one, so that `log tail --follow` continues after a failover."""
+"""Follow the logs of several servers as one, so that `log tail --follow` continues after a failover."""
 
 import time
 from collections.abc import Iterable, Iterator

@@ -1,4 +1,4 @@
-"""Internal: read the events that meet `EventCriteria`, as exported events or as readable rows."""
+"""Read the events that meet `EventCriteria`, as exported events or as readable rows."""
 
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import closing

@@ -1,4 +1,4 @@
-"""Internal: `aulario people`, which manages the people in the log."""
+"""`aulario people`, which manages the people in the log."""
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

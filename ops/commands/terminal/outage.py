@@ -1,4 +1,4 @@
-"""Internal: explain a request that was sent but not answered."""
+"""Explain a request that was sent but not answered."""
 
 from ops.cluster.outage_advice import describe_outage
 from ops.commands.terminal.wrapping import echo

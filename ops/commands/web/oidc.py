@@ -1,4 +1,4 @@
-"""Internal: `aulario web oidc`, which checks the settings of OpenID Connect."""
+"""`aulario web oidc`, which checks the settings of OpenID Connect."""
 
 from fnmatch import fnmatch
 from pathlib import Path

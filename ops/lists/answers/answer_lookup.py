@@ -1,4 +1,4 @@
-"""Internal: find the kept answers of each faculty in a list, and merge them."""
+"""Find the kept answers of each faculty in a list, and merge them."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence

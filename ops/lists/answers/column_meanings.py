@@ -1,4 +1,4 @@
-"""Internal: apply the meanings of values to the rows of a table."""
+"""Apply the meanings of values to the rows of a table."""
 
 from collections import Counter
 from collections.abc import Iterator, Sequence

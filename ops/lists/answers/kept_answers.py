@@ -1,4 +1,4 @@
-"""Internal: read a list with the answers that the log keeps for its columns and faculties."""
+"""Read a list with the answers that the log keeps for its columns and faculties."""
 
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress

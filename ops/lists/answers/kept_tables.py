@@ -1,4 +1,4 @@
-"""Internal: read a list through its kept table of columns, and name its rows as earlier tables did."""
+"""Read a list through its kept table of columns, and name its rows as earlier tables did."""
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence

@@ -1,4 +1,4 @@
-"""Internal: match a list's columns with those of the earlier lists whose answers the log keeps."""
+"""Match a list's columns with those of the earlier lists whose answers the log keeps."""
 
 from collections import Counter
 from collections.abc import Sequence

@@ -1,4 +1,4 @@
-"""Internal: the meanings that a user can give to a value."""
+"""The meanings that a user can give to a value."""
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence

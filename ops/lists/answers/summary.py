@@ -1,4 +1,4 @@
-"""Internal: the table of a file's columns, with the values that an import ignores, takes as marks, or cannot read."""
+"""The table of a file's columns, with the values that an import ignores, takes as marks, or cannot read."""
 
 from collections.abc import Collection, Iterable, Sequence
 from itertools import islice

@@ -1,4 +1,4 @@
-"""Internal: read the accounts of a request's instructors from the columns of its rows."""
+"""Read the accounts of a request's instructors from the columns of its rows."""
 
 from collections.abc import Iterable, Sequence
 

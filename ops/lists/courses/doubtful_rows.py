@@ -1,4 +1,4 @@
-"""Internal: the rows whose weeks may not be those of the term.
+"""The rows whose weeks may not be those of the term.
 
 They are read as weeks of the term, so that an unchanged row still finds its booking. Only a comparison with the term's
 bookings shows which of them are new or changed, and must be left out.

@@ -1,4 +1,4 @@
-"""Internal: find the ids and times that releases up to 0.9.0 gave to rows whose weeks are now read differently.
+"""Find the ids and times that releases up to 0.9.0 gave to rows whose weeks are now read differently.
 
 Those releases took calendar weeks for weeks of the term, added a row's dates to its weeks, and trusted the dates in
 another term's export. A corrected row keeps its transaction id, and its former times lead it to its booking.

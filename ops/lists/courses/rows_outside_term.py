@@ -1,4 +1,4 @@
-"""Internal: find the rows whose single dates lie outside the term, as those of resits may."""
+"""Find the rows whose single dates lie outside the term, as those of resits may."""
 
 from collections.abc import Sequence
 from datetime import date

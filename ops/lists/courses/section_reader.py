@@ -1,4 +1,4 @@
-"""Internal: run the steps that turn the rows of a table with meeting times into sections."""
+"""Run the steps that turn the rows of a table with meeting times into sections."""
 
 import re
 from collections import Counter, defaultdict

@@ -1,4 +1,4 @@
-"""Internal: give a section a request for each room in which its rows put it at the same time.
+"""Give a section a request for each room in which its rows put it at the same time.
 
 Rows that differ only in their rooms arrive as duplicates of one meeting. If rooms are kept, they are separated before
 any rows are merged, so that each room collects its own meetings, and a new row leaves the other bookings alone.

@@ -1,4 +1,4 @@
-"""Shorten the sheets of an XLSX file, because the spreadsheet library always loads a whole sheet. Internal."""
+"""Shorten the sheets of an XLSX file, because the spreadsheet library always loads a whole sheet."""
 
 import re
 from io import BytesIO

@@ -1,4 +1,4 @@
-"""Internal: read starts such as `0930` that have no end.
+"""Read starts such as `0930` that have no end.
 
 Such a number may also be a year or a code, so it is a time only with a duration, in a column that the user chose.
 """

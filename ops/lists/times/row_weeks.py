@@ -1,4 +1,4 @@
-"""Internal: decide in which weeks, and between which dates, a row meets.
+"""Decide in which weeks, and between which dates, a row meets.
 
     the row has                             it meets
     weeks                                   in those weeks

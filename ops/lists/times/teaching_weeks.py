@@ -1,4 +1,4 @@
-"""Internal: count a term's teaching weeks, which skip each week whose Monday to Friday all lie in breaks."""
+"""Count a term's teaching weeks, which skip each week whose Monday to Friday all lie in breaks."""
 
 from calendar import SATURDAY
 from collections.abc import Iterable

@@ -1,4 +1,4 @@
-"""Internal: find the signs that a list without meeting times is a timetable whose times were not recognized.
+"""Find the signs that a list without meeting times is a timetable whose times were not recognized.
 
 Each row of such a list would take its rooms for the whole week, which is the costliest guess.
 """

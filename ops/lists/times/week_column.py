@@ -1,4 +1,4 @@
-"""Internal: convert the numbers in a column of weeks to weeks of the term.
+"""Convert the numbers in a column of weeks to weeks of the term.
 
 A cell that says `KW` or `CW` has calendar weeks. Plain numbers count what the user chooses, or else what the column's
 title says, or else weeks of the term. In the last case they may be doubtful.

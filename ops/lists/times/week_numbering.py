@@ -1,4 +1,4 @@
-"""Internal: the user's choice of what the plain numbers in a column of weeks count."""
+"""The user's choice of what the plain numbers in a column of weeks count."""
 
 from collections.abc import Mapping
 from datetime import date

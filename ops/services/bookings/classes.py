@@ -1,4 +1,4 @@
-"""Internal: list the classes for which an exam or another event can be booked."""
+"""List the classes for which an exam or another event can be booked."""
 
 from collections.abc import Collection, Mapping
 from dataclasses import replace

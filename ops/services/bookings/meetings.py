@@ -1,4 +1,4 @@
-"""Internal: cancel, move, swap, reschedule or restore one meeting. The functions raise InvalidInput or Forbidden."""
+"""Cancel, move, swap, reschedule or restore one meeting. The functions raise InvalidInput or Forbidden."""
 
 from collections.abc import Collection
 from datetime import date

@@ -1,4 +1,4 @@
-"""Internal: give rooms to the meetings of a confirmed booking that have none."""
+"""Give rooms to the meetings of a confirmed booking that have none."""
 
 from ops.services.bookings.corrections import SectionKey, room_search
 from projections.rooms.commands import CorrectPlacements, PlacementChange

@@ -1,4 +1,4 @@
-"""Internal: restore meetings in the rooms that they had. The servers know only the rooms of the other meetings."""
+"""Restore meetings in the rooms that they had. The servers know only the rooms of the other meetings."""
 
 from collections import defaultdict
 from collections.abc import Sequence

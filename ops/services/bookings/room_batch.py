@@ -1,4 +1,4 @@
-"""Internal: plan a batch that gives rooms to all the classes that *Today* lists as lacking one while one is free.
+"""Plan a batch that gives rooms to all the classes that *Today* lists as lacking one while one is free.
 
 Meetings return to their usual rooms first, because no weekly class could use those. Then the sections without a room
 are planned together. Other rooms for single meetings come last, so that one date does not cost a section its room.

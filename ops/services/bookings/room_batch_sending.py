@@ -1,4 +1,4 @@
-"""Internal: send a batch of rooms, and take it back if the primary refuses a part of it."""
+"""Send a batch of rooms, and take it back if the primary refuses a part of it."""
 
 from collections.abc import Iterator
 from enum import StrEnum

@@ -1,4 +1,4 @@
-"""Internal: find the bookings with which some meetings can swap rooms."""
+"""Find the bookings with which some meetings can swap rooms."""
 
 from collections.abc import Iterable, Iterator
 from contextlib import suppress

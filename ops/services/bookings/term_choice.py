@@ -1,4 +1,4 @@
-"""Internal: choose the term of a booking by its dates. Slow to import, and needed only for a booking with dates."""
+"""Choose the term of a booking by its dates. Slow to import, and needed only for a booking with dates."""
 
 from collections.abc import Collection
 from contextlib import suppress

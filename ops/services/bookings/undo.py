@@ -1,4 +1,4 @@
-"""Internal: undo a correction."""
+"""Undo a correction."""
 
 from nodes.rooms.principals import Principal
 from ops.services.bookings.attempts import Attempt

@@ -1,4 +1,4 @@
-"""Internal: select everything that the students of a section or course attend: classes, exams and make-up classes."""
+"""Select everything that the students of a section or course attend: classes, exams and make-up classes."""
 
 from collections.abc import Collection, Iterable, Iterator
 

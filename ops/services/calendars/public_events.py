@@ -1,4 +1,4 @@
-"""Internal: the calendar events that visitors get for a room, course or section.
+"""The calendar events that visitors get for a room, course or section.
 
 An event's UID, sequence number and date depend only on what the public timetable has shown. They reveal no
 transaction id, no change of an enrollment or instructor, and no change that was made while the term was a draft.

@@ -1,1 +1,1 @@
-"""Internal: close and reopen rooms across terms. A correction changes one term, so this takes several steps."""
+"""Close and reopen rooms across terms. A correction changes one term, so this takes several steps."""

@@ -1,4 +1,4 @@
-"""Internal: find the rooms of a closure in other terms, which may list them as parts or as joined rooms."""
+"""Find the rooms of a closure in other terms, which may list them as parts or as joined rooms."""
 
 from collections.abc import Sequence
 

@@ -1,4 +1,4 @@
-"""Internal: plan a closure whose dates go beyond its term, or whose rooms other terms use."""
+"""Plan a closure whose dates go beyond its term, or whose rooms other terms use."""
 
 from collections.abc import Mapping
 from datetime import date

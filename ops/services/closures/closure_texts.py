@@ -1,4 +1,4 @@
-"""Internal: describe closures with their dates and reasons, for pages and commands alike."""
+"""Describe closures with their dates and reasons, for pages and commands alike."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator

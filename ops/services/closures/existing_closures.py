@@ -1,4 +1,4 @@
-"""Internal: find the closures that a reopening lifts, and those that already cover a new closure.
+"""Find the closures that a reopening lifts, and those that already cover a new closure.
 
 A term stores only when each room is closed, so a reopening lifts every closure on its dates, and a closure within
 another of the same term leaves no record.

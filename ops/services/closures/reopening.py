@@ -1,4 +1,4 @@
-"""Internal: plan the reopening of rooms in whichever terms have closed them."""
+"""Plan the reopening of rooms in whichever terms have closed them."""
 
 from datetime import date, timedelta
 from uuid import uuid4

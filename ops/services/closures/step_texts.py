@@ -1,4 +1,4 @@
-"""Internal: describe the steps of a closure or a reopening, for the page and the commands alike."""
+"""Describe the steps of a closure or a reopening, for the page and the commands alike."""
 
 from datetime import date
 

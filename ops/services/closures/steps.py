@@ -1,4 +1,4 @@
-"""Internal: the steps of a closure or a reopening across terms, and their dry run."""
+"""The steps of a closure or a reopening across terms, and their dry run."""
 
 from collections.abc import Sequence
 from typing import NamedTuple

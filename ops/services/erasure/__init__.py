@@ -1,1 +1,1 @@
-"""Internal: erase a person from a stopped cluster's logs and files."""
+"""Erase a person from a stopped cluster's logs and files."""

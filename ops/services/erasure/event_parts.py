@@ -1,4 +1,4 @@
-"""Internal: split an event into the parts that erasure rewrites, so that each holds the texts of one booking."""
+"""Split an event into the parts that erasure rewrites, so that each holds the texts of one booking."""
 
 from collections.abc import Sequence
 from typing import TypeAlias

@@ -1,4 +1,4 @@
-"""Internal: read whom to erase from a CSV file or workbook."""
+"""Read whom to erase from a CSV file or workbook."""
 
 import re
 from collections.abc import Sequence

@@ -1,4 +1,4 @@
-"""Internal: the rules by which one order erases its person from an event."""
+"""The rules by which one order erases its person from an event."""
 
 from collections import defaultdict
 from collections.abc import Callable, Sequence

@@ -1,4 +1,4 @@
-"""Internal: find what an erasure would change and what it would leave, by rewriting a log without storing it."""
+"""Find what an erasure would change and what it would leave, by rewriting a log without storing it."""
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,4 +1,4 @@
-"""Internal: read from the log what an import's rows got on their taken dates. A reply names only their rooms."""
+"""Read from the log what an import's rows got on their taken dates. A reply names only their rooms."""
 
 from collections.abc import Iterable
 

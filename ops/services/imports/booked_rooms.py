@@ -1,4 +1,4 @@
-"""Internal: look up which rooms the rows of a term's bookings named."""
+"""Look up which rooms the rows of a term's bookings named."""
 
 from collections import defaultdict
 from collections.abc import Mapping

@@ -1,4 +1,4 @@
-"""Internal: find what an imported file's numbers of weeks counted. The user's choice is not stored."""
+"""Find what an imported file's numbers of weeks counted. The user's choice is not stored."""
 
 from collections import Counter
 from collections.abc import Mapping, Sequence

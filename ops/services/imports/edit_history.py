@@ -1,4 +1,4 @@
-"""Internal: find out from a booking's history whether a person has changed it."""
+"""Find out from a booking's history whether a person has changed it."""
 
 from ops.text.reasons import (
     HOURS_CHANGED,

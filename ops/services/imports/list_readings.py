@@ -1,4 +1,4 @@
-"""Internal: read a list as it was imported, although the options of that import are unknown.
+"""Read a list as it was imported, although the options of that import are unknown.
 
 The log does not record them, and each section may have been imported with other ones. So the list is read and matched
 in each plausible way, and each section gets the reading that agrees best with its bookings. Likelier readings come

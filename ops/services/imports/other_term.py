@@ -1,4 +1,4 @@
-"""Internal: find the term or year for a list whose dates all lie outside the term for which it was read."""
+"""Find the term or year for a list whose dates all lie outside the term for which it was read."""
 
 from collections.abc import Sequence
 from datetime import date, timedelta

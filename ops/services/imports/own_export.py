@@ -1,4 +1,4 @@
-"""Internal: import an export into its own term.
+"""Import an export into its own term.
 
 An export lacks facts such as each cross-listed section's enrollment, so reading it as a list would change bookings.
 An unchanged row therefore only identifies its booking. An edited row is read as usual if it can describe its booking

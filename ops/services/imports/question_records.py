@@ -1,4 +1,4 @@
-"""Internal: questions and the results of answers, as the HTTP API and the Python clients return them."""
+"""Questions and the results of answers, as the HTTP API and the Python clients return them."""
 
 from typing import Annotated
 

@@ -1,4 +1,4 @@
-"""Internal: describe open questions and their possible answers, for every front end."""
+"""Describe open questions and their possible answers, for every front end."""
 
 from collections.abc import Sequence
 from functools import cache, partial

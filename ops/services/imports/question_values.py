@@ -1,4 +1,4 @@
-"""Internal: put a booking's values and the list's side by side, for a question about its row."""
+"""Put a booking's values and the list's side by side, for a question about its row."""
 
 from contextlib import suppress
 from typing import NamedTuple

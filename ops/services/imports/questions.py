@@ -1,4 +1,4 @@
-"""Internal: list the rows that imports could not apply, and answer their questions."""
+"""List the rows that imports could not apply, and answer their questions."""
 
 from contextlib import suppress
 from typing import NamedTuple

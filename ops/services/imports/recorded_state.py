@@ -1,4 +1,4 @@
-"""Internal: a term's state as the history records it, so that a list can be compared without replaying the log.
+"""A term's state as the history records it, so that a list can be compared without replaying the log.
 
 The servers' own state forgets a closed term, and cannot be rebuilt without the cluster's configuration.
 """

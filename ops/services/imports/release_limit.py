@@ -1,4 +1,4 @@
-"""Internal: the limit on the share of a list's bookings that an import may release, in case its export was cut off."""
+"""The limit on the share of a list's bookings that an import may release, in case its export was cut off."""
 
 import re
 from decimal import Decimal

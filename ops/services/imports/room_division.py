@@ -1,4 +1,4 @@
-"""Internal: decide which sections of a list of JSON rows get a request for each room that their rows name.
+"""Decide which sections of a list of JSON rows get a request for each room that their rows name.
 
 A section is divided as in a file with kept rooms, unless it is booked whole and its rows name no new room. JSON rows
 override changes by hand, so dividing such a section would let an unchanged list reverse a move.

@@ -1,4 +1,4 @@
-"""Internal: find out from the history why an imported booking has its rooms."""
+"""Find out from the history why an imported booking has its rooms."""
 
 from collections.abc import Mapping
 from itertools import chain

@@ -1,4 +1,4 @@
-"""Internal: the lines of *Today* and `aulario today` that say how each list's latest unattended import ended."""
+"""The lines of *Today* and `aulario today` that say how each list's latest unattended import ended."""
 
 from collections.abc import Collection, Mapping
 from typing import Final, NamedTuple

@@ -1,4 +1,4 @@
-"""Internal: record how an unattended import ends, for *Today*, `aulario status` and the alerts."""
+"""Record how an unattended import ends, for *Today*, `aulario status` and the alerts."""
 
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress

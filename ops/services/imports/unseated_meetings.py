@@ -1,4 +1,4 @@
-"""Internal: find the meetings that an interrupted import changed, and may not have seated.
+"""Find the meetings that an interrupted import changed, and may not have seated.
 
 Their rows are unchanged when the list is sent again, so only the history shows them. The log does not record whether an
 import finished. A finished one left no meeting that a free room could seat, however, so seating its meetings again

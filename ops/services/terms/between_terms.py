@@ -1,4 +1,4 @@
-"""Internal: the rules and the status that all years share, and the years that the gaps between terms need."""
+"""The rules and the status that all years share, and the years that the gaps between terms need."""
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress

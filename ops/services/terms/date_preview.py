@@ -1,4 +1,4 @@
-"""Internal: count the meetings and classes that a term would lose and gain with new dates."""
+"""Count the meetings and classes that a term would lose and gain with new dates."""
 
 from collections.abc import Hashable, Iterable
 from dataclasses import dataclass, field

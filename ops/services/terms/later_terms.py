@@ -1,4 +1,4 @@
-"""Internal: copy the changes in a term's room list to the later terms and to the years."""
+"""Copy the changes in a term's room list to the later terms and to the years."""
 
 from collections.abc import Sequence
 from datetime import date

@@ -1,4 +1,4 @@
-"""Internal: refuse a change that would give a room two names in overlapping terms, and warn of those that have two.
+"""Refuse a change that would give a room two names in overlapping terms, and warn of those that have two.
 
 The primary does not check this: its requests keep their results, and a rename in all terms passes through such a state.
 """

@@ -1,4 +1,4 @@
-"""Internal: find the rooms that a term's list removes, but that can still be booked between terms.
+"""Find the rooms that a term's list removes, but that can still be booked between terms.
 
 They are never removed from another list: one past booking would block that, and it would delete their closures.
 """

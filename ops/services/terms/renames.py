@@ -1,4 +1,4 @@
-"""Internal: check a term's new room list against the overlapping terms, and rename its rooms in those too."""
+"""Check a term's new room list against the overlapping terms, and rename its rooms in those too."""
 
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence

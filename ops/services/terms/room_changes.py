@@ -1,4 +1,4 @@
-"""Internal: find the changes of seats, features and reservations between two room lists, and apply them to a third."""
+"""Find the changes of seats, features and reservations between two room lists, and apply them to a third."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple

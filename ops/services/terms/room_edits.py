@@ -1,4 +1,4 @@
-"""Internal: change the seats, features or reservations of one room in a term's list."""
+"""Change the seats, features or reservations of one room in a term's list."""
 
 from collections.abc import Mapping, Sequence
 

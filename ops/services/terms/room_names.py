@@ -1,4 +1,4 @@
-"""Internal: find the rooms that have two names in overlapping terms.
+"""Find the rooms that have two names in overlapping terms.
 
 Terms share a room only under exactly the same name, so a room with two names can be booked twice. Two names belong to
 one room if they have the same spelling, or the same building and number, or if any term once renamed one to the other.

@@ -1,4 +1,4 @@
-"""Internal: warn of rules and dates whose effect an operator may not expect, for commands and pages alike."""
+"""Warn of rules and dates whose effect an operator may not expect, for commands and pages alike."""
 
 from collections.abc import Iterator
 from datetime import date

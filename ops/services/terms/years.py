@@ -1,4 +1,4 @@
-"""Internal: find the years that some dates need, plan their opening, and keep their rooms complete."""
+"""Find the years that some dates need, plan their opening, and keep their rooms complete."""
 
 from collections.abc import Collection, Iterable, Sequence
 from datetime import date, timedelta

@@ -1,4 +1,4 @@
-"""Internal: the way in which a page changes something for its user."""
+"""The way in which a page changes something for its user."""
 
 from typing import Any
 

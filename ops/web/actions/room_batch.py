@@ -1,4 +1,4 @@
-"""Internal: plan and send a batch of rooms in threads."""
+"""Plan and send a batch of rooms in threads."""
 
 from functools import partial
 

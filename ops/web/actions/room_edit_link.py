@@ -1,4 +1,4 @@
-"""Internal: the link from a room's week to the form that edits the room."""
+"""The link from a room's week to the form that edits the room."""
 
 from typing import Final
 

@@ -1,4 +1,4 @@
-"""Internal: send the commands that open years or save their rules, for a page."""
+"""Send the commands that open years or save their rules, for a page."""
 
 from collections.abc import Sequence
 from typing import NamedTuple

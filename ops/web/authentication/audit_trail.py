@@ -1,4 +1,4 @@
-"""Internal: `web/acts.jsonl`, which records people's actions on this machine."""
+"""`web/acts.jsonl`, which records people's actions on this machine."""
 
 import errno
 import json

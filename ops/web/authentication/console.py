@@ -1,4 +1,4 @@
-"""Internal: console sessions, which begin with a code from `aulario web link`.
+"""Console sessions, which begin with a code from `aulario web link`.
 
 A console session is only a signed cookie, so it needs no primary. It ends when a key that it is tied to is revoked.
 Unless its code was restricted, it may act as every local principal.

@@ -1,4 +1,4 @@
-"""Internal: sign session cookies, and remember those that were signed out.
+"""Sign session cookies, and remember those that were signed out.
 
 web/key.toml          this machine's secret for signing cookies
 web/signed-out/HASH   a session that has ended, named by the SHA-256 of its cookie or id

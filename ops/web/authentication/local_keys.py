@@ -1,4 +1,4 @@
-"""Internal: the principals that this machine can act as, and the keys that sessions and tokens are tied to."""
+"""The principals that this machine can act as, and the keys that sessions and tokens are tied to."""
 
 import os
 from collections.abc import Iterable, Mapping, Sequence

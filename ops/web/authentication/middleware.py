@@ -1,4 +1,4 @@
-"""Internal: identify the person behind each request, and require one outside the public paths."""
+"""Identify the person behind each request, and require one outside the public paths."""
 
 from collections.abc import Sequence
 from urllib.parse import quote

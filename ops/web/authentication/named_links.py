@@ -1,4 +1,4 @@
-"""Internal: named links, which operators create for other people.
+"""Named links, which operators create for other people.
 
 A named link and its session are a grant (ops.cluster.grants). Before the activation, its cookie is the link's signed
 hash, which only this machine can verify.

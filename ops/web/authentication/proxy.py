@@ -1,4 +1,4 @@
-"""Internal: users whom the university's proxy has authenticated. They have no session here."""
+"""Users whom the university's proxy has authenticated. They have no session here."""
 
 from typing import Final
 

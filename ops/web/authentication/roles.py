@@ -1,4 +1,4 @@
-"""Internal: the roles of a person whom a proxy or an OpenID Connect provider has identified."""
+"""The roles of a person whom a proxy or an OpenID Connect provider has identified."""
 
 from collections.abc import Iterable, Mapping
 from operator import not_

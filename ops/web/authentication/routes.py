@@ -1,4 +1,4 @@
-"""Internal: the sign-in page, and the other routes that need no session."""
+"""The sign-in page, and the other routes that need no session."""
 
 from collections.abc import Sequence
 from contextlib import suppress

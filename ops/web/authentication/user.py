@@ -1,4 +1,4 @@
-"""Internal: the signed-in person, whichever way they signed in."""
+"""The signed-in person, whichever way they signed in."""
 
 from typing import Final, NamedTuple
 

@@ -1,4 +1,4 @@
-"""Internal: one entry point to all ways of signing in."""
+"""One entry point to all ways of signing in."""
 
 from collections.abc import Sequence
 from pathlib import Path

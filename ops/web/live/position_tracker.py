@@ -1,4 +1,4 @@
-"""Internal: confirm with the primary that a web interface's read model is current."""
+"""Confirm with the primary that a web interface's read model is current."""
 
 import asyncio
 import time

@@ -1,4 +1,4 @@
-"""Internal: the mail addresses of requesters, instructors and a faculty's staff."""
+"""The mail addresses of requesters, instructors and a faculty's staff."""
 
 from collections.abc import Iterable, Mapping
 

@@ -1,4 +1,4 @@
-"""Internal: say what happened to a booking, to which meetings, why, and what to do."""
+"""Say what happened to a booking, to which meetings, why, and what to do."""
 
 from collections.abc import Iterator, Sequence
 from typing import Any, Final

@@ -1,4 +1,4 @@
-"""Internal: the messages that the relay has refused for now. They wait in files, so that later mail can pass them."""
+"""The messages that the relay has refused for now. They wait in files, so that later mail can pass them."""
 
 import json
 import logging

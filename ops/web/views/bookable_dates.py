@@ -1,4 +1,4 @@
-"""Internal: the dates from today on that the rules leave open to a role, within terms and between them."""
+"""The dates from today on that the rules leave open to a role, within terms and between them."""
 
 from collections.abc import Sequence
 from datetime import date, datetime

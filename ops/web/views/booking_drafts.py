@@ -1,4 +1,4 @@
-"""Internal: carry the booking form's private fields across a redirect in a cookie, because URLs end up in logs.
+"""Carry the booking form's private fields across a redirect in a cookie, because URLs end up in logs.
 
 Unlike a store in memory, a cookie also reaches the other web interface after a failover.
 """

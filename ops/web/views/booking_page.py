@@ -1,4 +1,4 @@
-"""Internal: the part of a booking's page that is the same for staff and lecturers."""
+"""The part of a booking's page that is the same for staff and lecturers."""
 
 from collections.abc import Sequence
 from typing import Any

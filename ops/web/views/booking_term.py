@@ -1,4 +1,4 @@
-"""Internal: choose the term in which the booking form books, for its user and its dates."""
+"""Choose the term in which the booking form books, for its user and its dates."""
 
 from collections.abc import Mapping
 from contextlib import suppress

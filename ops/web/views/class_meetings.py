@@ -1,4 +1,4 @@
-"""Internal: the meetings of a course, section or instructor across terms, and the date on which its week opens."""
+"""The meetings of a course, section or instructor across terms, and the date on which its week opens."""
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence

@@ -1,4 +1,4 @@
-"""Internal: the week of a course, an instructor or a student's sections, combined from one part for each subject.
+"""The week of a course, an instructor or a student's sections, combined from one part for each subject.
 
 Almost every student has another set of sections, so only the parts are worth caching.
 """

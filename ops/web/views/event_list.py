@@ -1,4 +1,4 @@
-"""Internal: the start page's list of today's events."""
+"""The start page's list of today's events."""
 
 from collections import defaultdict
 from collections.abc import Sequence

@@ -1,4 +1,4 @@
-"""Internal: read the manual that is installed with the product, and convert its pages to HTML."""
+"""Read the manual that is installed with the product, and convert its pages to HTML."""
 
 import posixpath
 import re

@@ -1,4 +1,4 @@
-"""Internal: the meetings, warnings and bookings that *My week* shows."""
+"""The meetings, warnings and bookings that *My week* shows."""
 
 from datetime import date, timedelta
 from typing import NamedTuple

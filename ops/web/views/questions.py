@@ -1,4 +1,4 @@
-"""Internal: the questions about rows that imports could not apply, on the start page and on a booking's page."""
+"""The questions about rows that imports could not apply, on the start page and on a booking's page."""
 
 from collections.abc import Sequence
 from typing import Any, Final, NamedTuple

@@ -1,4 +1,4 @@
-"""Internal: how staff get a cancelled booking back."""
+"""How staff get a cancelled booking back."""
 
 from collections.abc import Iterable
 from typing import NamedTuple

@@ -1,4 +1,4 @@
-"""Internal: the fields of the form for rules, which have the names of the fields of TermRules."""
+"""The fields of the form for rules, which have the names of the fields of TermRules."""
 
 from collections.abc import Mapping
 from typing import Any, Final

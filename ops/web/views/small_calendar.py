@@ -1,4 +1,4 @@
-"""Internal: the start page's calendar of three weeks, whose dates link to the day grid."""
+"""The start page's calendar of three weeks, whose dates link to the day grid."""
 
 from collections.abc import Mapping, Sequence
 from datetime import date, timedelta

@@ -1,4 +1,4 @@
-"""Internal: the booking form's choice for the dates on which a series cannot have its room."""
+"""The booking form's choice for the dates on which a series cannot have its room."""
 
 from collections.abc import Sequence
 from dataclasses import replace

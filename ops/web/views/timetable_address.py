@@ -1,4 +1,4 @@
-"""Internal: read from an address whose schedule it shows. The address of a student's timetable lists its sections."""
+"""Read from an address whose schedule it shows. The address of a student's timetable lists its sections."""
 
 from collections.abc import Iterable
 from typing import Final

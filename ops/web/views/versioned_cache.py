@@ -1,4 +1,4 @@
-"""Internal: a cache for pages and their parts, which forgets everything once the data changes."""
+"""A cache for pages and their parts, which forgets everything once the data changes."""
 
 from collections.abc import Callable, Hashable
 from typing import Any, Final

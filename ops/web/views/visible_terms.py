@@ -1,4 +1,4 @@
-"""Internal: the terms that the reader of a schedule may see, and the one that describes each date."""
+"""The terms that the reader of a schedule may see, and the one that describes each date."""
 
 from collections.abc import Collection
 from datetime import date

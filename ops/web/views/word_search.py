@@ -1,4 +1,4 @@
-"""Internal: match a search word by word, ignoring order, case, accents and punctuation."""
+"""Match a search word by word, ignoring order, case, accents and punctuation."""
 
 import re
 from collections.abc import Iterable

@@ -1,4 +1,4 @@
-"""Internal: the checker's own view of a room catalog, built from the log."""
+"""The checker's own view of a room catalog, built from the log."""
 
 from collections.abc import Iterable, Mapping, Set
 from typing import Any, NamedTuple

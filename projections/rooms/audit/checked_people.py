@@ -1,4 +1,4 @@
-"""Internal: check people's events, and the roles with which people act, without the directory's code."""
+"""Check people's events, and the roles with which people act, without the directory's code."""
 
 from collections.abc import Callable
 

@@ -1,4 +1,4 @@
-"""Internal: the checker's own view of a term and its allocations."""
+"""The checker's own view of a term and its allocations."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -1,4 +1,4 @@
-"""Internal: limit an audit to some terms. A term's rules do not depend on the requests of other terms."""
+"""Limit an audit to some terms. A term's rules do not depend on the requests of other terms."""
 
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, field

@@ -1,4 +1,4 @@
-"""Internal: let faculties and requesters gain rooms in a year only between terms.
+"""Let faculties and requesters gain rooms in a year only between terms.
 
 A year overlaps every term, so a booking in it could otherwise take a draft's rooms before the timetable does. The
 decided events are judged, so that no kind of command can bypass the rule, and retries keep their first answer.

@@ -1,4 +1,4 @@
-"""Find the pending request that keeps a section from getting a room. Internal."""
+"""Find the pending request that keeps a section from getting a room."""
 
 from collections import defaultdict
 from collections.abc import Container

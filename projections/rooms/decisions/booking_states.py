@@ -1,4 +1,4 @@
-"""Internal: the states of the bookings before and after an event that has been decided but not applied."""
+"""The states of the bookings before and after an event that has been decided but not applied."""
 
 from collections.abc import Iterator
 

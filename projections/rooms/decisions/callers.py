@@ -1,4 +1,4 @@
-"""Internal: the role in which a command was sent, as a term's rules see it."""
+"""The role in which a command was sent, as a term's rules see it."""
 
 from typing import Any, NamedTuple
 

@@ -1,4 +1,4 @@
-"""Internal: give enough seats to the bookings with a headcount that a correction displaces or amends."""
+"""Give enough seats to the bookings with a headcount that a correction displaces or amends."""
 
 from collections.abc import Iterator, Sequence
 from typing import Final

@@ -1,4 +1,4 @@
-"""Internal: the one change that an instructor may make to a class, which is to cancel a single future meeting."""
+"""The one change that an instructor may make to a class, which is to cancel a single future meeting."""
 
 from collections.abc import Callable
 from typing import Any

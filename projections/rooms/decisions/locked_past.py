@@ -1,4 +1,4 @@
-"""Internal: protect meetings that have begun, and the earlier days of bookings without meeting times.
+"""Protect meetings that have begun, and the earlier days of bookings without meeting times.
 
 These parts of the rule lock-past apply from format level 3.
 """

@@ -1,4 +1,4 @@
-"""Internal: refuse a correction that finds no room for some meetings."""
+"""Refuse a correction that finds no room for some meetings."""
 
 from collections.abc import Sequence
 from typing import Any

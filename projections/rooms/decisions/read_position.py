@@ -1,4 +1,4 @@
-"""Internal: refuse a change that was planned from an outdated booking (optimistic concurrency control)."""
+"""Refuse a change that was planned from an outdated booking (optimistic concurrency control)."""
 
 from projections.rooms.commands import (
     INVALID,

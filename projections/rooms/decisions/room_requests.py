@@ -1,4 +1,4 @@
-"""Internal: decide a requester's request for a room, and the answers to it.
+"""Decide a requester's request for a room, and the answers to it.
 
 A request that needs approval is a hold that lasts for days, and that only a coordinator or an operator may confirm.
 """

@@ -1,4 +1,4 @@
-"""Internal: decide a command in a term with rules.
+"""Decide a command in a term with rules.
 
 A change is decided as usual and then judged by its effect on the meetings, so that no kind of command can bypass a
 rule. Retries cause no events, and therefore get their first answer even if the rules have changed since.

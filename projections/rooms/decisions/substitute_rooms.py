@@ -1,4 +1,4 @@
-"""Internal: book a planned room around the meetings that a request has elsewhere.
+"""Book a planned room around the meetings that a request has elsewhere.
 
 No event can reserve a room for only some meetings. The request is therefore reserved and confirmed for days on which
 the room is free, and a correction in the same decision restores its own times and moves the other meetings.

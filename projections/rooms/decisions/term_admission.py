@@ -1,4 +1,4 @@
-"""Internal: keep requests out of mistyped terms and sample rooms, once a cluster has real rooms."""
+"""Keep requests out of mistyped terms and sample rooms, once a cluster has real rooms."""
 
 from collections.abc import Collection
 

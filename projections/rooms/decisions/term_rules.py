@@ -1,4 +1,4 @@
-"""Internal: decide an operator's command to set or change the rules of a term."""
+"""Decide an operator's command to set or change the rules of a term."""
 
 from datetime import date
 

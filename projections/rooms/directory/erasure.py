@@ -1,4 +1,4 @@
-"""Internal: orders to erase a person, and the pseudonyms that replace the person in the log."""
+"""Orders to erase a person, and the pseudonyms that replace the person in the log."""
 
 from collections.abc import Iterable
 from typing import Final

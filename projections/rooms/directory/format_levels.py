@@ -1,4 +1,4 @@
-"""Internal: the log's format level, which limits what the primary may write.
+"""The log's format level, which limits what the primary may write.
 
 Older releases halt at what they cannot read, so a release keeps to the log's level until `aulario upgrade finish`
 raises it. They also halt at the event that raises it, and therefore never misread a later event.

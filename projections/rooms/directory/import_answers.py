@@ -1,4 +1,4 @@
-"""Internal: the answers that imports keep for later lists, and their limits."""
+"""The answers that imports keep for later lists, and their limits."""
 
 import json
 from collections import Counter

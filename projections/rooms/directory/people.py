@@ -1,4 +1,4 @@
-"""Internal: the people in the directory, with their roles, blocks and bindings to an identity provider."""
+"""The people in the directory, with their roles, blocks and bindings to an identity provider."""
 
 from typing import Final, NamedTuple
 

@@ -1,4 +1,4 @@
-"""Internal: accounts, which identify people. An account is a full email address in lower case."""
+"""Accounts, which identify people. An account is a full email address in lower case."""
 
 import re
 from collections.abc import Collection, Iterable

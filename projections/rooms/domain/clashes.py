@@ -1,4 +1,4 @@
-"""Internal: find the times at which a change puts an instructor in two classes at once."""
+"""Find the times at which a change puts an instructor in two classes at once."""
 
 from collections.abc import Callable, Iterable, Iterator
 from datetime import date

@@ -1,4 +1,4 @@
-"""Which meetings have ended, and which of those a change alters. Previews, answers and undo use this. Internal.
+"""Which meetings have ended, and which of those a change alters. Previews, answers and undo use this.
 
 It needs only two states of a booking and a moment, so a decision can use it as well as a query.
 """

@@ -1,4 +1,4 @@
-"""Internal: the enrollments of a booking, which are stored by day but belong to its meetings."""
+"""The enrollments of a booking, which are stored by day but belong to its meetings."""
 
 from datetime import date, timedelta
 from itertools import pairwise

@@ -1,4 +1,4 @@
-"""Internal: the decorator with which an event class declares how it is stored."""
+"""The decorator with which an event class declares how it is stored."""
 
 from collections.abc import Callable, Sequence
 from typing import Final, NamedTuple

@@ -1,4 +1,4 @@
-"""Internal: compare the total seats of a booking's rooms with `Requirements.headcount`.
+"""Compare the total seats of a booking's rooms with `Requirements.headcount`.
 
 A request for zero classrooms and zero labs is *spread*: it gets as many classrooms as its headcount needs.
 """

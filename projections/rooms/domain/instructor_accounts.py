@@ -1,4 +1,4 @@
-"""Internal: read the accounts of a booking's instructors as people type them."""
+"""Read the accounts of a booking's instructors as people type them."""
 
 import re
 from typing import Final

@@ -1,4 +1,4 @@
-"""Internal: who teaches which meetings of a booking.
+"""Who teaches which meetings of a booking.
 
 An instructor has a set of times, and teaches the meetings that begin within it. The set may reach beyond the meetings,
 so that "from week 5 on" still applies if the series is extended.

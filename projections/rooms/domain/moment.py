@@ -1,4 +1,4 @@
-"""Internal: the local date and time of an event, on the clock by which meetings begin and end."""
+"""The local date and time of an event, on the clock by which meetings begin and end."""
 
 from collections.abc import Callable
 from datetime import UTC, date, datetime, timedelta, tzinfo

@@ -1,4 +1,4 @@
-"""Combine two states of a booking, for an undo that leaves the meetings of a period as they took place. Internal."""
+"""Combine two states of a booking, for an undo that leaves the meetings of a period as they took place."""
 
 from dataclasses import replace
 from datetime import date, timedelta

@@ -1,4 +1,4 @@
-"""Internal: compare two sets of placements, and derive the moves between them."""
+"""Compare two sets of placements, and derive the moves between them."""
 
 from collections.abc import Iterable, Iterator
 

@@ -1,4 +1,4 @@
-"""Internal: which old meeting each meeting continues when a booking's times change.
+"""Which old meeting each meeting continues when a booking's times change.
 
 Instructors, enrollments and rooms all follow this one pairing.
 """

@@ -1,4 +1,4 @@
-"""Internal: the question that an import leaves in a booking's origin if it cannot apply the booking's row."""
+"""The question that an import leaves in a booking's origin if it cannot apply the booking's row."""
 
 import json
 from collections.abc import Collection

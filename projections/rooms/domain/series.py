@@ -1,7 +1,7 @@
 """A booking's meetings as the user described them: weekly hours, a range of days, and exceptions.
 
 As in iCalendar (RFC 5545, RECURRENCE-ID), an exception names a regular meeting by its original date and time. The
-stored schedule stays authoritative, so replay does not depend on this module. Internal.
+stored schedule stays authoritative, so replay does not depend on this module.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence

@@ -1,4 +1,4 @@
-"""Convert an edited `Series` to the requirements that are stored. Internal."""
+"""Convert an edited `Series` to the requirements that are stored."""
 
 from projections.rooms.domain.limits import DATES_MAX
 from projections.rooms.domain.requested_dates import weekly_summary, with_schedule

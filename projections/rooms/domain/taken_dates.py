@@ -1,4 +1,4 @@
-"""Internal: the rule by which a class keeps a room that is taken on a few of its dates.
+"""The rule by which a class keeps a room that is taken on a few of its dates.
 
 A room is *nearly free* for a class if it is taken on at most a third of the dates of each weekly time, whatever takes
 it. A weekly booking therefore blocks the room, but a talk or a closure of a few weeks does not.

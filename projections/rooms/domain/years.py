@@ -1,4 +1,4 @@
-"""Internal: years, the terms that take the bookings that fit in no other term, and the gaps between terms."""
+"""Years, the terms that take the bookings that fit in no other term, and the gaps between terms."""
 
 from collections.abc import Iterable
 from datetime import date, timedelta

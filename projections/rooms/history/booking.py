@@ -1,4 +1,4 @@
-"""Internal: a booking as of an event, and its timeline. Queries, commands and pages read the history through these."""
+"""A booking as of an event, and its timeline. Queries, commands and pages read the history through these."""
 
 from datetime import date
 from typing import Final, NamedTuple

@@ -1,4 +1,4 @@
-"""Internal: the storage of the request history. Code outside this package reads it through `Booking`.
+"""The storage of the request history. Code outside this package reads it through `Booking`.
 
 Each request is a row, an index into arrays such as `decided`. A million requests take 110 MB, a fifth of what one
 object per request would need. Values that many rows share, such as the requesting program, are interned.

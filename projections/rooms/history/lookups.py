@@ -1,4 +1,4 @@
-"""Internal: find the bookings and steps of a history by number, id, term, room or event."""
+"""Find the bookings and steps of a history by number, id, term, room or event."""
 
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence

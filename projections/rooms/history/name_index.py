@@ -1,4 +1,4 @@
-"""Internal: find a term's bookings by name or text, without reading all of them.
+"""Find a term's bookings by name or text, without reading all of them.
 
 The index only grows, so it may return too many rows but never too few. A term is indexed on first use, and afterwards
 only the rows of new events are added. Snapshots omit the index.

@@ -1,4 +1,4 @@
-"""Internal: find who occupies a term's rooms after an event."""
+"""Find who occupies a term's rooms after an event."""
 
 from bisect import bisect_left, bisect_right
 from collections import defaultdict

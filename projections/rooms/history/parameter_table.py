@@ -1,4 +1,4 @@
-"""Internal: the distinct request parameters of a history, most of which belong to closed terms.
+"""The distinct request parameters of a history, most of which belong to closed terms.
 
 A closed term's parameters are kept compressed until one of them is first read.
 Code that concerns one term should use `parameters_of_term` and `term_of`, which leave the other terms compressed.

@@ -1,4 +1,4 @@
-"""Internal: what the request history keeps about the terms with rules, and about the requesters' bookings."""
+"""What the request history keeps about the terms with rules, and about the requesters' bookings."""
 
 from array import array
 from bisect import bisect_left

@@ -1,4 +1,4 @@
-"""Internal: tell the bookings of a list of exams from those of a list of classes.
+"""Tell the bookings of a list of exams from those of a list of classes.
 
 A booking keeps the list that it came from. The log does not name that list's kind, but an origin shows it: a list of
 classes marks its short rows with `is_beside_classes`.

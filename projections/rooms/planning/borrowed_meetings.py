@@ -1,4 +1,4 @@
-"""Internal: find the meetings of a row that is served by a booking which was made for other rows.
+"""Find the meetings of a row that is served by a booking which was made for other rows.
 
 Such a row is a finished part of a class, or states a meeting that was rescheduled by hand. Its rooms are those of its
 own meetings, which need not be the booking's current ones.

@@ -1,4 +1,4 @@
-"""Internal: find the connected components of members that share keys."""
+"""Find the connected components of members that share keys."""
 
 from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterator, Mapping

@@ -1,4 +1,4 @@
-"""Internal: check that an import's dry run loses no meeting and no edit by hand.
+"""Check that an import's dry run loses no meeting and no edit by hand.
 
 The check compares a section's coming meetings before and after the dry run. It finds bookings by name and by
 `Origin.replaces`, and shares no code with `matching`, whose mistakes it must catch. An edit is the difference between a

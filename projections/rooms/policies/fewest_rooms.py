@@ -1,4 +1,4 @@
-"""Internal: choose rooms for a group that may be spread over several, such as an exam."""
+"""Choose rooms for a group that may be spread over several, such as an exam."""
 
 from collections.abc import Mapping, Sequence
 from functools import lru_cache

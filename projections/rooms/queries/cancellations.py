@@ -1,4 +1,4 @@
-"""Internal: a booking's cancelled meetings, and which of them were cancelled together.
+"""A booking's cancelled meetings, and which of them were cancelled together.
 
 Cancelling a meeting and all later ones gives the series an earlier last day. The stored series then has no record of
 those meetings, so they are read from the booking's history.

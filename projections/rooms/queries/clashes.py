@@ -1,4 +1,4 @@
-"""Internal: the clashes of a booking or a correction with the other classes in a history."""
+"""The clashes of a booking or a correction with the other classes in a history."""
 
 from collections.abc import Iterable
 from datetime import date

@@ -1,4 +1,4 @@
-"""Internal: follow each class across the bookings that replace each other, and compare its instructors' meetings."""
+"""Follow each class across the bookings that replace each other, and compare its instructors' meetings."""
 
 from collections import defaultdict
 from collections.abc import Hashable, Iterator, Sequence

@@ -1,4 +1,4 @@
-"""Internal: find closures by date for an audit, whichever term stores them.
+"""Find closures by date for an audit, whichever term stores them.
 
 Closed terms and past dates count too, unlike in `other_closures`.
 """

@@ -1,4 +1,4 @@
-"""Internal: query a day's events, which are all meetings except those of weekly classes."""
+"""Query a day's events, which are all meetings except those of weekly classes."""
 
 from datetime import date
 

@@ -1,4 +1,4 @@
-"""Internal: which requests took the place of denied ones. *Today*, personal calendars and mail share this rule."""
+"""Which requests took the place of denied ones. *Today*, personal calendars and mail share this rule."""
 
 import re
 from collections import defaultdict

@@ -1,4 +1,4 @@
-"""Internal: keep each term's imports and their summaries, so that a long-running reader reads each event once."""
+"""Keep each term's imports and their summaries, so that a long-running reader reads each event once."""
 
 from dataclasses import dataclass
 

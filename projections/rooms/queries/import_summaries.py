@@ -1,4 +1,4 @@
-"""Internal: list the imports in the log, and count what each one did."""
+"""List the imports in the log, and count what each one did."""
 
 from collections import Counter
 from dataclasses import dataclass, field

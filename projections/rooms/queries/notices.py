@@ -1,4 +1,4 @@
-"""Internal: who must hear of the events in a range of the log, and about which bookings.
+"""Who must hear of the events in a range of the log, and about which bookings.
 
 A recipient is `faculty:ID`, or `owner:NAME` for a requester or an instructor. The result depends only on the log up to
 the range's last event, so any web interface can continue the mail of another.

@@ -1,4 +1,4 @@
-"""Internal: the closures of other terms that keep a term's rooms closed."""
+"""The closures of other terms that keep a term's rooms closed."""
 
 from collections.abc import Iterator
 from datetime import date

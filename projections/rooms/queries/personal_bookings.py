@@ -1,4 +1,4 @@
-"""Internal: the bookings that a person asked for or teaches, and their meetings. Pages, feeds and mail use these."""
+"""The bookings that a person asked for or teaches, and their meetings. Pages, feeds and mail use these."""
 
 from collections.abc import Iterable
 

@@ -1,4 +1,4 @@
-"""Internal: find the bookings that an import added or released in order to divide or combine classes."""
+"""Find the bookings that an import added or released in order to divide or combine classes."""
 
 from collections import defaultdict
 from typing import Final

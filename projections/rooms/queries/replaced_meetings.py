@@ -1,4 +1,4 @@
-"""Internal: compare bookings with their replacements meeting by meeting, however they are divided or combined."""
+"""Compare bookings with their replacements meeting by meeting, however they are divided or combined."""
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence

@@ -1,4 +1,4 @@
-"""Internal: an allocation's rooms after each step of its timeline, in the form in which listings compare them."""
+"""An allocation's rooms after each step of its timeline, in the form in which listings compare them."""
 
 from collections.abc import Mapping, Sequence
 from datetime import date

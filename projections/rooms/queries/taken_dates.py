@@ -1,4 +1,4 @@
-"""Internal: find the nearly free rooms of a series."""
+"""Find the nearly free rooms of a series."""
 
 from collections.abc import Callable
 from functools import cache

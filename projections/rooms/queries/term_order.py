@@ -1,4 +1,4 @@
-"""Internal: choose the term for a page or a booking that names none.
+"""Choose the term for a page or a booking that names none.
 
 Pages follow the calendar. The current term never advances by itself, because a nightly import would then send one
 term's list into the next.

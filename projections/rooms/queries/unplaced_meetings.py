@@ -1,4 +1,4 @@
-"""Internal: the coming meetings of a confirmed booking that have no room, and the rooms that are free for them."""
+"""The coming meetings of a confirmed booking that have no room, and the rooms that are free for them."""
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence

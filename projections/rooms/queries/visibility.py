@@ -1,4 +1,4 @@
-"""Internal: who may read which personal data. `Reader.may_read` decides, by the classes of `personal_data`.
+"""Who may read which personal data. `Reader.may_read` decides, by the classes of `personal_data`.
 
 A *note* is free text that a lecturer wrote: a detail of their request, or their reason for a cancellation.
 """

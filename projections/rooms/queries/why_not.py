@@ -1,4 +1,4 @@
-"""Internal: find out why a booking did not get a certain room, as of its decision."""
+"""Find out why a booking did not get a certain room, as of its decision."""
 
 from collections.abc import Iterator, Sequence
 from itertools import chain

@@ -1,4 +1,4 @@
-"""Internal: find the years in the log, and the gaps in which they can be open to faculties and lecturers."""
+"""Find the years in the log, and the gaps in which they can be open to faculties and lecturers."""
 
 from datetime import date
 

@@ -1,4 +1,4 @@
-"""Internal: find a term's allocations by room, program or schedule, without unpacking their stored outcomes."""
+"""Find a term's allocations by room, program or schedule, without unpacking their stored outcomes."""
 
 from collections.abc import Iterable, Iterator
 from functools import lru_cache

@@ -1,4 +1,4 @@
-"""Internal: the events that last changed the bookings of one term, from format level 3."""
+"""The events that last changed the bookings of one term, from format level 3."""
 
 from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple, TypeAlias

@@ -1,4 +1,4 @@
-"""Internal: the owners of the bookings that requesters have asked for in one term."""
+"""The owners of the bookings that requesters have asked for in one term."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field

@@ -1,4 +1,4 @@
-"""Internal: offer to open the year that `aulario request` needs for dates outside every term."""
+"""Offer to open the year that `aulario request` needs for dates outside every term."""
 
 import sys
 

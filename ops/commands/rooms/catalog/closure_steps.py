@@ -1,4 +1,4 @@
-"""Internal: preview or send the steps of `aulario room close` and `room reopen` across terms."""
+"""Preview or send the steps of `aulario room close` and `room reopen` across terms."""
 
 import time
 from collections.abc import Sequence

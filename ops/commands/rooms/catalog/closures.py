@@ -1,4 +1,4 @@
-"""Internal: `aulario room close` and `room reopen`."""
+"""`aulario room close` and `room reopen`."""
 
 import sys
 from collections.abc import Sequence

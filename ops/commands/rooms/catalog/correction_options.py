@@ -1,4 +1,4 @@
-"""Internal: the options that the commands for room corrections share, and the correction that they describe."""
+"""The options that the commands for room corrections share, and the correction that they describe."""
 
 from collections.abc import Sequence
 from typing import Any, NamedTuple

@@ -1,4 +1,4 @@
-"""Internal: the error with which `aulario import` refuses a list after its preview."""
+"""The error with which `aulario import` refuses a list after its preview."""
 
 from collections.abc import Sequence
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""Internal: print the summary of a list's values and problems."""
+"""Print the summary of a list's values and problems."""
 
 from collections.abc import Sequence
 from typing import Final

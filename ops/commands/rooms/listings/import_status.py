@@ -1,4 +1,4 @@
-"""Internal: print the lines of `aulario today` about unattended imports."""
+"""Print the lines of `aulario today` about unattended imports."""
 
 import click
 

@@ -1,4 +1,4 @@
-"""Internal: the note in which `replay` says what its listing leaves out, and how to see it."""
+"""The note in which `replay` says what its listing leaves out, and how to see it."""
 
 from typing import Final
 

@@ -1,4 +1,4 @@
-"""Internal: the rows of `aulario today` for the rows that imports could not apply."""
+"""The rows of `aulario today` for the rows that imports could not apply."""
 
 from collections.abc import Iterator
 from typing import Any, Final

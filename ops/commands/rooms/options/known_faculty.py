@@ -1,4 +1,4 @@
-"""Internal: refuse a `--faculty` that the cluster does not have, because it is probably mistyped."""
+"""Refuse a `--faculty` that the cluster does not have, because it is probably mistyped."""
 
 from nodes.config.cluster import ClusterConfig, ConfigError
 from ops.config.cluster_options import ClusterOptions

@@ -1,4 +1,4 @@
-"""Internal: the option with which a retry keeps the position at which its first attempt was planned."""
+"""The option with which a retry keeps the position at which its first attempt was planned."""
 
 import click
 

@@ -1,4 +1,4 @@
-"""Internal: keep the rooms of overlapping terms alike, for the `term` commands."""
+"""Keep the rooms of overlapping terms alike, for the `term` commands."""
 
 from collections.abc import Sequence
 from contextlib import suppress

@@ -1,4 +1,4 @@
-"""Internal: print what `term open` does, or leaves undone, in other terms."""
+"""Print what `term open` does, or leaves undone, in other terms."""
 
 from collections.abc import Sequence
 from contextlib import suppress

@@ -1,4 +1,4 @@
-"""Internal: the options that set rules, and the lines that show them."""
+"""The options that set rules, and the lines that show them."""
 
 from collections.abc import Callable, Iterator
 from typing import Any

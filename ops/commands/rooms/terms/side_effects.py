@@ -1,4 +1,4 @@
-"""Internal: name what a `term` command did besides what it was asked to do."""
+"""Name what a `term` command did besides what it was asked to do."""
 
 from nodes.rooms.wire.messages import Receipt
 from ops.commands.rooms.operator_requests import ReplyDetails

@@ -1,4 +1,4 @@
-"""Internal: send the commands that open years or save their rules, for the `term` commands."""
+"""Send the commands that open years or save their rules, for the `term` commands."""
 
 from collections.abc import Sequence
 

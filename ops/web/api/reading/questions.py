@@ -1,4 +1,4 @@
-"""Internal: GET /questions, the rows that imports could not apply."""
+"""GET /questions, the rows that imports could not apply."""
 
 from typing import Annotated, Final
 

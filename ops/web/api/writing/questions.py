@@ -1,4 +1,4 @@
-"""Internal: answer the question about a row that an import could not apply."""
+"""Answer the question about a row that an import could not apply."""
 
 from functools import partial
 from typing import Annotated, Literal

@@ -1,4 +1,4 @@
-"""Internal: Authlib's client, adapted to the differences between providers."""
+"""Authlib's client, adapted to the differences between providers."""
 
 from collections.abc import Mapping
 from contextlib import suppress

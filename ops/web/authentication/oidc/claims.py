@@ -1,4 +1,4 @@
-"""Internal: decide from a provider's verified claims who a person is, and whether they may sign in."""
+"""Decide from a provider's verified claims who a person is, and whether they may sign in."""
 
 import re
 from collections.abc import Mapping

@@ -1,4 +1,4 @@
-"""Internal: the ways in which a sign-in fails."""
+"""The ways in which a sign-in fails."""
 
 
 class SignInUnavailable(Exception):

@@ -1,4 +1,4 @@
-"""Internal: the status of the job `oidc`, which reports a failed sign-in until its cause is fixed."""
+"""The status of the job `oidc`, which reports a failed sign-in until its cause is fixed."""
 
 import asyncio
 import logging

@@ -1,4 +1,4 @@
-"""Internal: the authorization code flow, which Authlib implements, with errors that name their cause."""
+"""The authorization code flow, which Authlib implements, with errors that name their cause."""
 
 import asyncio
 import logging

@@ -1,4 +1,4 @@
-"""Internal: the routes that send a browser to the provider and receive it back.
+"""The routes that send a browser to the provider and receive it back.
 
 An attempt is kept in a signed cookie, so another machine can finish it. Each has its own cookie, because a person may
 sign in from several tabs.

@@ -1,4 +1,4 @@
-"""Internal: sessions that begin at an OpenID Connect provider.
+"""Sessions that begin at an OpenID Connect provider.
 
 A session is a cookie that every machine can verify with the shared session key, so signing in logs no event. It holds
 neither a role nor a token of the provider.

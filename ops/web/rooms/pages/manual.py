@@ -1,4 +1,4 @@
-"""Internal: /ayuda, the guide for the reader's role and language, and the rest of the manual."""
+"""/ayuda, the guide for the reader's role and language, and the rest of the manual."""
 
 from collections.abc import Sequence
 from functools import cache

@@ -1,4 +1,4 @@
-"""Internal: find the rows and fields to which the answers to earlier questions apply.
+"""Find the rows and fields to which the answers to earlier questions apply.
 
 An answer holds only for the values that its question showed. A row whose digest differs is a new question.
 """

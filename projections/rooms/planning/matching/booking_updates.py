@@ -1,4 +1,4 @@
-"""Internal: choose how a booking gets the fields of its row: by an amendment, a move or a new request."""
+"""Choose how a booking gets the fields of its row: by an amendment, a move or a new request."""
 
 from collections.abc import Sequence
 

@@ -1,4 +1,4 @@
-"""Internal: find the bookings that were made from a row while its values had other meanings.
+"""Find the bookings that were made from a row while its values had other meanings.
 
 A meaning can change everything by which a row is otherwise recognized: its name, times, weeks and kind of room. It can
 also split a section's rows into several requests, or join them.

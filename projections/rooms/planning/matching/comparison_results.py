@@ -1,4 +1,4 @@
-"""Internal: the result of comparing one row with its bookings. `list_comparison` exports these names."""
+"""The result of comparing one row with its bookings. `list_comparison` exports these names."""
 
 from collections.abc import Sequence
 from datetime import date

@@ -1,4 +1,4 @@
-"""Internal: build the row of a cross-listed class of which a list has only some sections."""
+"""Build the row of a cross-listed class of which a list has only some sections."""
 
 from collections.abc import Collection, Sequence
 

@@ -1,4 +1,4 @@
-"""Internal: find the meetings that a section's other bookings have although their rows do not list them.
+"""Find the meetings that a section's other bookings have although their rows do not list them.
 
 Such meetings were moved by hand, or took place before the row got new hours. A row must not book them a second time.
 """

@@ -1,4 +1,4 @@
-"""Internal: find the groups of rows that replace bookings together, or not at all.
+"""Find the groups of rows that replace bookings together, or not at all.
 
 If `Mo We 8-10` becomes a row for each day, both rows replace one booking. Applying only one would lose meetings.
 """

@@ -1,4 +1,4 @@
-"""Internal: let a new booking take over the edits by hand of those that it succeeds.
+"""Let a new booking take over the edits by hand of those that it succeeds.
 
 One rule serves a section that is divided, joined or cross-listed, and a row that returns after an import released it.
 The request gets the substitutes and the enrollment, and `planning.trial` then copies the cancelled and moved meetings

@@ -1,4 +1,4 @@
-"""Internal: give a row's new request the values of the bookings that it replaces."""
+"""Give a row's new request the values of the bookings that it replaces."""
 
 from collections.abc import Sequence
 from dataclasses import replace

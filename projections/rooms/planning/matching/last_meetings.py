@@ -1,4 +1,4 @@
-"""Internal: pair the last meetings of a class, in a list that omits the meetings that are over.
+"""Pair the last meetings of a class, in a list that omits the meetings that are over.
 
 The reader keeps rows with different weeks apart, so each weekday of such a class can become a row of its own.
 """

@@ -1,4 +1,4 @@
-"""Internal: decide which bookings a list covers, so that they are missing if it has no row for them."""
+"""Decide which bookings a list covers, so that they are missing if it has no row for them."""
 
 from collections import defaultdict
 from collections.abc import Sequence

@@ -1,4 +1,4 @@
-"""Internal: decide whether a list has classes or exams, and which bookings it therefore covers.
+"""Decide whether a list has classes or exams, and which bookings it therefore covers.
 
 A faculty can send both as two lists with the same name, or with none. Neither list may take or release the other's
 bookings. The rules, in order:

@@ -1,4 +1,4 @@
-"""Internal: a row of a list while it is being matched with bookings."""
+"""A row of a list while it is being matched with bookings."""
 
 from collections.abc import Hashable, Sequence
 from dataclasses import dataclass

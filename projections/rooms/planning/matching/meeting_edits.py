@@ -1,4 +1,4 @@
-"""Internal: merge a row's dates with the single meetings that were cancelled or moved by hand.
+"""Merge a row's dates with the single meetings that were cancelled or moved by hand.
 
 A weekly booking stores such edits as exceptions, which `Series` keeps when its times change. A list of dates has no
 exceptions, so its edits are the difference between its meetings and those of its last import. They follow the same

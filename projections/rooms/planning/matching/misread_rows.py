@@ -1,4 +1,4 @@
-"""Internal: pair rows with the bookings that an earlier release made of them, when it read them differently."""
+"""Pair rows with the bookings that an earlier release made of them, when it read them differently."""
 
 from collections import defaultdict
 from collections.abc import Hashable, Mapping, Sequence

@@ -1,4 +1,4 @@
-"""Internal: match the rows that state a meeting which was moved there by hand, so that it gets no second room.
+"""Match the rows that state a meeting which was moved there by hand, so that it gets no second room.
 
 The meeting stays in its class's booking. Only if the import takes it out of that booking does the row book it.
 """

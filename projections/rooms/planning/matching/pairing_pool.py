@@ -1,4 +1,4 @@
-"""Internal: the rows and bookings that are not paired yet, and the general ways to pair them.
+"""The rows and bookings that are not paired yet, and the general ways to pair them.
 
 `RowPairing` decides which rules apply, and in which order.
 """

@@ -1,4 +1,4 @@
-"""Internal: merge a list's new enrollment with those that were raised above it by hand."""
+"""Merge a list's new enrollment with those that were raised above it by hand."""
 
 from collections.abc import Collection
 from datetime import date, timedelta

@@ -1,4 +1,4 @@
-"""Internal: match a list with bookings whose sections are divided or combined differently.
+"""Match a list with bookings whose sections are divided or combined differently.
 
 A section can have several bookings, and a booking several sections. These rules make the timetable follow the list:
 

@@ -1,4 +1,4 @@
-"""Internal: pair the rows that differ from their bookings because the user has changed how the file is read.
+"""Pair the rows that differ from their bookings because the user has changed how the file is read.
 
 With `--value Type:LAB=lab`, a row that asked for a classroom asks for a lab. With `--column`, the row that was booked
 as `Biology` may now be named `BIOL 1400`.

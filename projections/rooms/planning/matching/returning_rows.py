@@ -1,4 +1,4 @@
-"""Find the released bookings of a row's section, so that a row that returns does not book its past again. Internal."""
+"""Find the released bookings of a row's section, so that a row that returns does not book its past again."""
 
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Sequence

@@ -1,4 +1,4 @@
-"""Internal: decide what to do for one row, given the bookings that it stands for."""
+"""Decide what to do for one row, given the bookings that it stands for."""
 
 from collections import defaultdict
 from collections.abc import Collection, Hashable, Sequence

@@ -1,4 +1,4 @@
-"""Decide whether a row with another name, or with much fewer or more weeks, is still the same section. Internal."""
+"""Decide whether a row with another name, or with much fewer or more weeks, is still the same section."""
 
 import re
 from collections import defaultdict

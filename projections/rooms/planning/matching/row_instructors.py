@@ -1,4 +1,4 @@
-"""Internal: transfer instructors between a list's rows and bookings, whose meetings may be at other times."""
+"""Transfer instructors between a list's rows and bookings, whose meetings may be at other times."""
 
 from collections.abc import Sequence
 from contextlib import suppress

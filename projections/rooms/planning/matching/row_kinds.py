@@ -1,4 +1,4 @@
-"""Internal: keep the rows of a list of classes from the bookings of a list of exams, and the reverse.
+"""Keep the rows of a list of classes from the bookings of a list of exams, and the reverse.
 
 A row *follows* a booking that it continues if that is safe for a list of its kind. It then counts as short or long
 like that booking, so that `RowPairing` finds the booking whatever the row's length.

@@ -1,4 +1,4 @@
-"""Internal: give a booking the chosen fields of its row, by an amendment or a new request."""
+"""Give a booking the chosen fields of its row, by an amendment or a new request."""
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress

@@ -1,4 +1,4 @@
-"""Internal: connect a list's comparison with `import_check`, and turn the sections that it stops into conflicts."""
+"""Connect a list's comparison with `import_check`, and turn the sections that it stops into conflicts."""
 
 from collections.abc import Hashable, Mapping, Sequence
 

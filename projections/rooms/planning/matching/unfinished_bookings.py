@@ -1,4 +1,4 @@
-"""Internal: find the new bookings to which an interrupted import may not have copied all edits.
+"""Find the new bookings to which an interrupted import may not have copied all edits.
 
 Until an old booking is released, it alone has the class's edits. The booking of a row that returns has a mark instead,
 because its predecessor was released earlier.

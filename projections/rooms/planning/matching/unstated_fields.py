@@ -1,4 +1,4 @@
-"""Internal: find the values that a booking keeps because its list has no column for them."""
+"""Find the values that a booking keeps because its list has no column for them."""
 
 from typing import Any, Final
 

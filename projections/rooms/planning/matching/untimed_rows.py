@@ -1,4 +1,4 @@
-"""Internal: the rows of a list that have no meeting times. Only their ids identify them."""
+"""The rows of a list that have no meeting times. Only their ids identify them."""
 
 from collections.abc import Iterator, Sequence
 

@@ -1,4 +1,4 @@
-"""Move classes that have outgrown their rooms, and return others to the rooms that their rows name. Internal."""
+"""Move classes that have outgrown their rooms, and return others to the rooms that their rows name."""
 
 from collections.abc import Callable
 

@@ -1,4 +1,4 @@
-"""Internal: continue a plan with the rooms that are taken on a few of a section's dates.
+"""Continue a plan with the rooms that are taken on a few of a section's dates.
 
 A section that has a room keeps one, but may lose a date. Planning only the remaining sections would leave several times
 as many out, because the nearly free rooms are often too small for them.

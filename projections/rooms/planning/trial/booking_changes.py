@@ -1,4 +1,4 @@
-"""Dry-run the changed rows of an import: amend, move or replace their bookings. Internal."""
+"""Dry-run the changed rows of an import: amend, move or replace their bookings."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence

@@ -1,4 +1,4 @@
-"""Internal: give a new booking the rooms of the bookings that it replaces."""
+"""Give a new booking the rooms of the bookings that it replaces."""
 
 from collections.abc import Collection, Mapping, Sequence
 from functools import partial

@@ -1,4 +1,4 @@
-"""Give sections the rooms that their rows name. Internal."""
+"""Give sections the rooms that their rows name."""
 
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple

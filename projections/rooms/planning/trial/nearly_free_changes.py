@@ -1,4 +1,4 @@
-"""Internal: apply the changes of rows that find a room for all but a few of their meetings."""
+"""Apply the changes of rows that find a room for all but a few of their meetings."""
 
 from collections.abc import Sequence
 from itertools import chain

@@ -1,4 +1,4 @@
-"""Internal: describe the rows whose rooms do not serve all their meetings, once the import has been tried."""
+"""Describe the rows whose rooms do not serve all their meetings, once the import has been tried."""
 
 from collections.abc import Mapping, Sequence
 from itertools import chain

@@ -1,4 +1,4 @@
-"""Internal: record a question for each row that the dry run could not apply, and remove those that no longer apply."""
+"""Record a question for each row that the dry run could not apply, and remove those that no longer apply."""
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence

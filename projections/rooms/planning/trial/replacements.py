@@ -1,4 +1,4 @@
-"""Internal: dry-run the replacement of bookings by new requests, all together or not at all.
+"""Dry-run the replacement of bookings by new requests, all together or not at all.
 
 A new booking gets the cancelled and moved meetings of its predecessors.
 """

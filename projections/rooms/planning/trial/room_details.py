@@ -1,4 +1,4 @@
-"""Internal: find the rooms that a row's program already has, and the rooms that are too small for their classes."""
+"""Find the rooms that a row's program already has, and the rooms that are too small for their classes."""
 
 from collections import Counter
 from collections.abc import Mapping, Sequence

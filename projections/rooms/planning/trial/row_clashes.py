@@ -1,4 +1,4 @@
-"""Internal: find what an import's rows clash with: their instructors' other classes, and pending requests."""
+"""Find what an import's rows clash with: their instructors' other classes, and pending requests."""
 
 from collections import defaultdict
 from collections.abc import Sequence

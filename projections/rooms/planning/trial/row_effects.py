@@ -1,4 +1,4 @@
-"""Internal: find out what the changes of an import do to the meetings of each changed row."""
+"""Find out what the changes of an import do to the meetings of each changed row."""
 
 from collections import defaultdict
 from collections.abc import Mapping

@@ -1,4 +1,4 @@
-"""Internal: dry-run the requests of an import, and choose their rooms and the order in which they are sent."""
+"""Dry-run the requests of an import, and choose their rooms and the order in which they are sent."""
 
 from collections.abc import Callable, Collection, Iterable, Sequence, Set
 from functools import partial

@@ -1,4 +1,4 @@
-"""Internal: find rooms for the meetings of changed classes that have none, or one that is too small.
+"""Find rooms for the meetings of changed classes that have none, or one that is too small.
 
 Meetings without a room are seated date by date. A class leaves a small room only for all dates of a weekly time that
 have the same enrollment, so that a room which happens to be free once does not scatter its meetings.

@@ -1,4 +1,4 @@
-"""Internal: find the nearly free rooms of a row, and substitutes for the dates on which its room is taken."""
+"""Find the nearly free rooms of a row, and substitutes for the dates on which its room is taken."""
 
 from collections.abc import Iterable, Sequence
 from functools import partial

@@ -1,4 +1,4 @@
-"""Internal: keep the rooms of overlapping terms alike, for the pages that change a term."""
+"""Keep the rooms of overlapping terms alike, for the pages that change a term."""
 
 from collections.abc import Mapping, Sequence
 from functools import partial

@@ -1,4 +1,4 @@
-"""Internal: the room lists that await confirmation in a preview: uploaded files, and edits of one room."""
+"""The room lists that await confirmation in a preview: uploaded files, and edits of one room."""
 
 from datetime import date
 from typing import Final, NamedTuple, TypeAlias

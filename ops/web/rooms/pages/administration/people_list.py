@@ -1,4 +1,4 @@
-"""Internal: the rows of the page *People*."""
+"""The rows of the page *People*."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field

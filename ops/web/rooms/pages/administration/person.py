@@ -1,4 +1,4 @@
-"""Internal: a person's page under *People*, and its forms. `access` has the routes, which are for operators only."""
+"""A person's page under *People*, and its forms. `access` has the routes, which are for operators only."""
 
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any, Final

@@ -1,4 +1,4 @@
-"""Internal: /periodos/retiradas, which offers to close the rooms that a saved list has removed."""
+"""/periodos/retiradas, which offers to close the rooms that a saved list has removed."""
 
 from collections.abc import Sequence
 from typing import Final, NamedTuple

@@ -1,4 +1,4 @@
-"""Internal: /aulas/editar, the form for one room's seats, features and reservations."""
+"""/aulas/editar, the form for one room's seats, features and reservations."""
 
 from collections.abc import Sequence
 from typing import NamedTuple

@@ -1,4 +1,4 @@
-"""Internal: /periodos/lista/KEY, which previews a room list and saves it."""
+"""/periodos/lista/KEY, which previews a room list and saves it."""
 
 from collections.abc import Sequence
 from functools import partial

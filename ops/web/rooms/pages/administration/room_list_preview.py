@@ -1,4 +1,4 @@
-"""Internal: render the preview of a room list, with its effects on the term and on other terms."""
+"""Render the preview of a room list, with its effects on the term and on other terms."""
 
 from collections import Counter
 from collections.abc import Iterable, Sequence

@@ -1,4 +1,4 @@
-"""Internal: /periodos/lista, which reads an uploaded room list and leads to its preview."""
+"""/periodos/lista, which reads an uploaded room list and leads to its preview."""
 
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial

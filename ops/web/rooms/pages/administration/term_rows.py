@@ -1,4 +1,4 @@
-"""Internal: the rows of the table under *Terms*. All years share one row."""
+"""The rows of the table under *Terms*. All years share one row."""
 
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple

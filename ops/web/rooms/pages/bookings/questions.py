@@ -1,4 +1,4 @@
-"""Internal: /solicitudes/N/pregunta, which takes the answer about a row that an import could not apply."""
+"""/solicitudes/N/pregunta, which takes the answer about a row that an import could not apply."""
 
 from collections.abc import Sequence
 from typing import Final

@@ -1,1 +1,1 @@
-"""Internal: the pages of a person's own classes and bookings."""
+"""The pages of a person's own classes and bookings."""

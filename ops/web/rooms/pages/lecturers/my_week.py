@@ -1,4 +1,4 @@
-"""Internal: /mi-semana, a person's classes and requests by day, and their calendar file and feed."""
+"""/mi-semana, a person's classes and requests by day, and their calendar file and feed."""
 
 import asyncio
 from collections.abc import Sequence

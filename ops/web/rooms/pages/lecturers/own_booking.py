@@ -1,4 +1,4 @@
-"""Internal: a booking's page for its owner or instructor, who can withdraw a request and cancel future meetings."""
+"""A booking's page for its owner or instructor, who can withdraw a request and cancel future meetings."""
 
 from calendar import FRIDAY
 from collections.abc import Sequence

@@ -1,4 +1,4 @@
-"""Internal: the sections that a previewed correction affects, and the rooms that a user may choose for them."""
+"""The sections that a previewed correction affects, and the rooms that a user may choose for them."""
 
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple

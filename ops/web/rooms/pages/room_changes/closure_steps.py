@@ -1,4 +1,4 @@
-"""Internal: /aulas/corregir/pasos/KEY previews a closure or a reopening across terms, and sends its steps."""
+"""/aulas/corregir/pasos/KEY previews a closure or a reopening across terms, and sends its steps."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field

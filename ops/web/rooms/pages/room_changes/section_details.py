@@ -1,4 +1,4 @@
-"""Internal: the line under a section's name in a correction's form and preview."""
+"""The line under a section's name in a correction's form and preview."""
 
 from ops.text.corrections import requirements_in_words
 from ops.text.translations import Translations

@@ -1,4 +1,4 @@
-"""Internal: lay out the table in which a user says what a file's columns and values mean, and read its form."""
+"""Lay out the table in which a user says what a file's columns and values mean, and read its form."""
 
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple

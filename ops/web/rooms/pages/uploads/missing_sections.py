@@ -1,4 +1,4 @@
-"""Internal: tell the sections that a list has dropped from those that it does not cover.
+"""Tell the sections that a list has dropped from those that it does not cover.
 
 A department's list lacks the rest of its faculty, and those sections would hide the few that the department dropped.
 """

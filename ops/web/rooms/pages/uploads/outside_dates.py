@@ -1,4 +1,4 @@
-"""Internal: what an import's preview says and offers if the list has single dates outside its term."""
+"""What an import's preview says and offers if the list has single dates outside its term."""
 
 from typing import NamedTuple
 

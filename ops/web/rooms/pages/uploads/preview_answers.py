@@ -1,4 +1,4 @@
-"""Internal: the buttons with which the user settles a preview's conflicts one by one."""
+"""The buttons with which the user settles a preview's conflicts one by one."""
 
 from typing import Final, NamedTuple
 

@@ -1,4 +1,4 @@
-"""Internal: the preview's question about what a file's numbers of weeks count."""
+"""The preview's question about what a file's numbers of weeks count."""
 
 from collections.abc import Mapping
 from typing import Final, NamedTuple
