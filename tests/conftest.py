@@ -69,7 +69,7 @@ def close_kept_connections() -> Generator[None]:
     They would keep connecting to their cluster's ports, and a later cluster on those ports would count the refusals.
     """
     yield
-    if module := sys.modules.get("nodes.rooms.client.sender"):
+    if module := sys.modules.get("nodes.rooms.clients.sender"):
         for pool in list(module._pools.values()):
             for client in list(pool.clients.values()):
                 client.close()

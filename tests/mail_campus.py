@@ -7,7 +7,7 @@ from uuid import uuid4
 from nodes.config.web_interfaces import WebInterfaceConfig
 from nodes.replication.status_client import fetch_status
 from nodes.rooms import principals
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.messages import RulesRequest
 from ops.config.web_address import local_web_interface

@@ -10,7 +10,7 @@ import msgspec
 from aulario._library.errors import InvalidArgument
 from aulario._library.reading import Reader, checking
 from nodes.rooms import principals
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.sender import Sender
 from ops.config.cluster_options import ClusterOptions
 from ops.log.reader import is_standalone_log
 from ops.services.bookings.book import plan_booking

@@ -33,11 +33,10 @@ from nodes.config.cluster import ClusterConfig, ServerConfig
 from nodes.keys import principals
 from nodes.keys.principals import Principal
 from nodes.process.loop import Loop, Socket, drain
-from nodes.transport import authorization, sockets
+from nodes.transport import authorization, listener_names, sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.exit_detector import REFUSED_WITHIN_US, ExitDetector
 from nodes.transport.listener import PEER_FULL, PEER_GONE, Listener, PeerSession
-from nodes.transport.listener_names import BATCHES, BEACONS, REPAIR, WITNESS
 from nodes.transport.reconnect_watchdog import Reconnector
 from nodes.transport.rejection_log import IDENTITY
 from nodes.transport.sockets import Context
@@ -95,34 +94,36 @@ class PeerLinks:
         """Bind and connect all sockets. May be called again after `close`."""
         context, server, security = self._context, self._server_config, self._authenticator.security
         self._batch_listener = self._add_listener(
-            BATCHES, sockets.bind_batch_publisher(context, server.batches, security)
+            listener_names.BATCHES, sockets.bind_batch_publisher(context, server.batches, security)
         )
         self._beacon_listener = self._add_listener(
-            BEACONS, sockets.bind_beacon_publisher(context, server.beacons, security)
+            listener_names.BEACONS, sockets.bind_beacon_publisher(context, server.beacons, security)
         )
         self._repair_listener = self._add_listener(
-            REPAIR,
+            listener_names.REPAIR,
             sockets.bind_repair_router(context, server.repair, security),
             self._on_repair_socket_ready,
         )
         witness_endpoint = self._config.witness.endpoint
         witness = sockets.connect_witness_dealer(context, witness_endpoint, security)
         self._peer_sockets[WITNESS] = self._watch_outgoing_socket(
-            witness, WITNESS, principals.WITNESS, witness_endpoint
+            witness, listener_names.WITNESS, principals.WITNESS, witness_endpoint
         )
         for other in self._config.servers:
             if other.name != server.name:
                 peer = principals.server(other.name)
                 repair = sockets.connect_repair_dealer(context, other.repair, peer, security)
-                self._peer_sockets[other.name] = self._watch_outgoing_socket(repair, REPAIR, peer, other.repair)
+                self._peer_sockets[other.name] = self._watch_outgoing_socket(
+                    repair, listener_names.REPAIR, peer, other.repair
+                )
                 batches = sockets.subscribe_to_batches(context, other.batches, peer, security)
-                self._watch_outgoing_socket(batches, BATCHES, peer, other.batches)
+                self._watch_outgoing_socket(batches, listener_names.BATCHES, peer, other.batches)
                 beacons = sockets.subscribe_to_beacons(context, other.beacons, peer, security)
                 exit_detector = ExitDetector(
                     on_exit=partial(self._on_peer_exit, beacons, peer),
                     on_connected=partial(self._on_peer_connected, other.name),
                 )
-                self._watch_outgoing_socket(beacons, BEACONS, peer, other.beacons, exit_detector)
+                self._watch_outgoing_socket(beacons, listener_names.BEACONS, peer, other.beacons, exit_detector)
 
     def _add_listener(
         self, name: str, bound: Socket, on_ready: Callable[[ClockReading], None] | None = None
@@ -243,7 +244,7 @@ class PeerLinks:
 
     def _on_peer_exit(self, beacons: Socket, peer: Principal, closed_us: int) -> None:
         # A queued beacon would otherwise count as a sign of life after the exit.
-        self._on_ready(beacons, BEACONS, peer, self._loop.clock())
+        self._on_ready(beacons, listener_names.BEACONS, peer, self._loop.clock())
         self._on_peer_gone(peer.name, closed_us)
 
     def _send(self, socket: Socket, frame: bytes) -> None:
@@ -278,7 +279,9 @@ class PeerLinks:
             message = self._read(incoming_message.frames)
             if message is None:
                 continue
-            if session.peer is not None and not authorization.may_send(REPAIR, session.peer.principal, message):
+            if session.peer is not None and not authorization.may_send(
+                listener_names.REPAIR, session.peer.principal, message
+            ):
                 self._repair_listener.refuse(session, IDENTITY, type(message).__name__)
                 continue
             self._remember_follower(session, message)

@@ -12,7 +12,8 @@ from typing import Final, NamedTuple, TypeAlias
 from es.name_validation import fold_for_search, normalize_nfc
 from nodes.config.text_encoding import decode_text
 from nodes.keys.principals import is_person_name
-from ops.lists.files.diagnostics import Diagnostic, InvalidImportFile
+from ops.diagnostic import Diagnostic
+from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.files.tables import Row, Table, decode_windows_1252, iter_lines, read_candidate_tables
 from ops.lists.files.workbook import ROWS_MAX
 from ops.lists.tables.cells import is_placeholder, split_labels

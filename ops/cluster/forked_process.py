@@ -15,7 +15,7 @@ from importlib import import_module
 from pathlib import Path
 from typing import Final, NoReturn
 
-from nodes.rooms.clients.interrupts import SIGNALS
+from nodes.process.interrupts import SIGNALS
 
 ENTRY_MODULE: Final = "ops.cli"
 """The module that every process runs, whether it is forked or started with `python -m`."""

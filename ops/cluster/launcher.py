@@ -15,12 +15,12 @@ from es.file_descriptors import available_descriptors
 from es.log.directory_lock import DirectoryLock
 from es.replication.messages import unpack_register
 from nodes.config.cluster import CURVE, ClusterConfig
+from nodes.process.interrupts import ignore_interrupts
 from nodes.process.memory_file import memory_file
 from nodes.process.preloading import import_and_freeze
 from nodes.replication import witness_state_file
 from nodes.replication.datadir import register_path
 from nodes.replication.status_client import fetch_status
-from nodes.rooms.clients.interrupts import ignore_interrupts
 from nodes.rooms.permissions import PROGRAMS
 from nodes.transport.connection_limits import LEAST_PART, OWN_DESCRIPTORS, default_limits
 from ops.cluster.status_polling import (

@@ -9,7 +9,7 @@ from itertools import chain
 from es.replication import events as kernel
 from es.testing.checker import find_stale_requests
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.clients.sustained_load import SustainedLoad
+from nodes.rooms.load.sustained_load import SustainedLoad
 from ops.cluster.status_polling import fetch_cluster_status
 from ops.log.audit import find_rule_violations, first_differing_seq
 from ops.log.reader import committed_batches, open_log_readonly

@@ -15,10 +15,10 @@ from typing import Any
 import click
 
 from nodes.config.cluster import BOTH, ClusterConfig
+from nodes.process.interrupts import interrupt_on_signals
 from nodes.process.loop import read_clock
-from nodes.rooms.clients.concurrent_requests import RequestToSend
-from nodes.rooms.clients.interrupts import interrupt_on_signals
 from nodes.rooms.clients.program_client import random_request
+from nodes.rooms.clients.request_to_send import RequestToSend
 from ops.cluster.launcher import running_cluster
 from ops.commands.terminal.exit_codes import OK
 from ops.commands.terminal.output import output_option, print_json, print_table

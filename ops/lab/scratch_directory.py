@@ -15,7 +15,7 @@ from typing import Final
 import click
 
 from nodes.config.cluster import BASE_PORTS, HOST
-from nodes.rooms.clients.interrupts import ignore_interrupts
+from nodes.process.interrupts import ignore_interrupts
 from ops.config.directory import is_cluster_directory
 from ops.errors import REFUSED, UNREACHABLE, OperationError
 from ops.lab.check_results import UnsupportedHost

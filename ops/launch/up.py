@@ -14,10 +14,10 @@ from es.limits import MEMBERS_MAX
 from nodes.config.cluster import BOTH, CHAT, PATTERNS, PROFILES, ROOMS, SECURITY, SERVERS_MIN, ClusterConfig
 from nodes.config.file import unused_profile_warning
 from nodes.keys.key_file import KeysError
+from nodes.process.interrupts import interrupt_on_signals
 from nodes.process.parent_death import die_with_parent
 from nodes.process.service import is_journal
 from nodes.replication.status_client import fetch_status
-from nodes.rooms.clients.interrupts import interrupt_on_signals
 from nodes.rooms.principals import OPERATOR
 from ops.cluster.launcher import READY_WITHIN_S, RunningCluster, running_cluster
 from ops.cluster.listen_address import IpAddress, is_exposed

@@ -17,7 +17,7 @@ from nodes.keys.secret_keys import load_secret
 from nodes.process.version import version
 from nodes.replication.status_client import fetch_status
 from nodes.rooms import principals
-from nodes.rooms.client.direct import DirectClient
+from nodes.rooms.clients.direct import DirectClient
 from nodes.rooms.key_provisioning import web_principals
 from nodes.rooms.principals import Principal
 from ops.cluster.status_polling import urls_by_process_name

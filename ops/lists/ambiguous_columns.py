@@ -4,10 +4,10 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
+from ops.diagnostic import Diagnostic
 from ops.lists.faculty_lookup import FacultyResolver
-from ops.lists.files.diagnostics import Diagnostic
 from ops.lists.request_rows import ACCOUNTS, CRN, PROGRAM, SECTIONS, WEEKS
-from ops.lists.tables.cells import parse_whole_number, word_set, words_in
+from ops.lists.tables.cells import parse_whole_number
 from ops.lists.tables.columns import (
     ADDED,
     DAYS,
@@ -27,6 +27,7 @@ from ops.lists.tables.columns import (
     truncate_for_message,
 )
 from ops.lists.tables.table_detection import DetectedTable
+from ops.words import word_set, words_in
 
 _SUBJECT_WORDS: Final = word_set("subj subject dept department prefix materia")
 _SUBJECT_CODE: Final = re.compile(r"[A-Z][A-Z &/-]{0,7}|[A-Za-z]{2,4}")

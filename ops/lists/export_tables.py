@@ -14,7 +14,7 @@ from ops.lists.tables.columns import cell_at
 from ops.lists.tables.row_cleanup import with_cell
 from ops.lists.tables.table_detection import DetectedTable
 from ops.lists.times.date_cells import RowDates
-from ops.lists.times.weekdays import TimeParseError
+from ops.times.weekdays import TimeParseError
 from projections.rooms.domain.term_calendar import TermCalendar
 
 ALLOCATION_TITLES: Final = ("transaction_id", "classrooms", "labs", "mobile")

@@ -5,12 +5,13 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Final
 
+from ops.diagnostic import Diagnostic
 from ops.lists.ambiguous_columns import choose_faculty_column, detect_course_number_columns
 from ops.lists.courses.extra_columns import detect_extra_columns, mark_named_extra_columns
 from ops.lists.courses.roomless_rows import suggest_status_columns
 from ops.lists.courses.sections import detect_time_columns
 from ops.lists.faculty_lookup import FacultyResolver
-from ops.lists.files.diagnostics import Diagnostic, InvalidImportFile
+from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.files.tables import DecodedFile, Row
 from ops.lists.list_options import ListOptions
 from ops.lists.request_import import RequestImport
@@ -31,7 +32,7 @@ from ops.lists.tables.columns import (
 )
 from ops.lists.tables.table_detection import find_first_multi_cell_row, read_columns
 from ops.lists.times.date_columns import are_mostly_dates
-from ops.lists.times.time_parser import are_mostly_times, are_weekday_cells
+from ops.times.time_parser import are_mostly_times, are_weekday_cells
 
 _SAMPLE_ROWS: Final = 200
 _GRID_COLUMNS_MIN: Final = 3

@@ -32,11 +32,11 @@ from ops.lists.request_rows import (
     ParsedRequestRow,
     RequestRowParser,
 )
-from ops.lists.tables.cells import words_in
 from ops.lists.tables.columns import BUILDING, LABELS, ROOM, SEATS, cache_by_cells, cell_at
 from ops.lists.tables.row_cleanup import with_cell
 from ops.lists.tables.table_detection import DetectedTable
 from ops.lists.times.row_weeks import RowWeeksParser
+from ops.words import words_in
 from projections.rooms.domain.origin import MEANS_LAB, MEANS_TEXT, MEANS_WEEKS, short_digest
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.planning.import_ids import TransactionIds

@@ -4,12 +4,13 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
+from ops.diagnostic import Diagnostic
 from ops.lists.answers.meanings import ValueMeaning
 from ops.lists.answers.summary import ColumnTable
 from ops.lists.courses.doubtful_rows import DoubtfulRows
 from ops.lists.courses.rows_outside_term import RowsOutsideTerm
 from ops.lists.courses.sections import SkippedRow
-from ops.lists.files.diagnostics import UNREAD_TIMES, UNUSABLE_ANSWERS, Diagnostic
+from ops.lists.files.diagnostics import UNREAD_TIMES, UNUSABLE_ANSWERS
 from ops.lists.files.tables import SourceRow
 from ops.lists.tables.columns import Column
 from projections.rooms.directory.events import ImportAnswersSaved

@@ -36,7 +36,7 @@ from ops.lists.tables.columns import (
     field_for_title,
 )
 from ops.lists.tables.table_detection import DetectedTable
-from ops.lists.times.time_parser import NAMES
+from ops.times.time_parser import NAMES
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.limits import ROOMS_PER_REQUEST_MAX
 from projections.rooms.domain.requirements import Requirements

@@ -7,6 +7,7 @@ from itertools import groupby
 from operator import attrgetter
 from typing import Final
 
+from ops.diagnostic import Diagnostic
 from ops.lists.ambiguous_columns import (
     choose_faculty_column,
     detect_course_number_columns,
@@ -19,7 +20,7 @@ from ops.lists.courses.roomless_rows import suggest_status_columns
 from ops.lists.courses.sections import find_section_table
 from ops.lists.export_tables import replace_room_names_with_counts
 from ops.lists.faculty_lookup import FacultyResolver
-from ops.lists.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
+from ops.lists.files.diagnostics import Diagnostics, InvalidImportFile
 from ops.lists.files.tables import DecodedFile, Row
 from ops.lists.list_options import ListOptions
 from ops.lists.request_rows import (
@@ -34,7 +35,7 @@ from ops.lists.request_rows import (
     WEEKDAYS,
     WEEKS,
 )
-from ops.lists.tables.cells import parse_whole_number, words_in
+from ops.lists.tables.cells import parse_whole_number
 from ops.lists.tables.columns import (
     DAYS,
     FACULTY,
@@ -55,6 +56,7 @@ from ops.lists.times.meeting_rows import RowTimesParser
 from ops.lists.times.schedule_columns import find_ignored_times
 from ops.lists.times.unread_times import find_unread_times
 from ops.lists.times.weekday_columns import require_whole_week
+from ops.words import words_in
 
 _SECTION_FIELDS: Final = (HOURS, FROM, UNTIL, DAYS, DATES, WEEKS, CRN, *WEEKDAYS)
 """The fields that only a list with meeting times has."""

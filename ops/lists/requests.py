@@ -8,6 +8,7 @@ from itertools import chain
 from typing import Final
 
 from es.name_validation import clean_text
+from ops.diagnostic import Diagnostic
 from ops.lists.answers.column_meanings import without_skipped_rows
 from ops.lists.answers.kept_answers import read_with_answers
 from ops.lists.answers.kept_tables import find_former_keys, roles_to_keep, with_new_names
@@ -29,7 +30,7 @@ from ops.lists.courses.rows_outside_term import find_rows_outside_term
 from ops.lists.courses.section_reader import SectionReader
 from ops.lists.courses.sections import ImportedSection, SkippedRow
 from ops.lists.export_tables import is_export, without_dates_of_other_terms
-from ops.lists.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
+from ops.lists.files.diagnostics import Diagnostics, InvalidImportFile
 from ops.lists.files.tables import DecodedFile, Row, SourceRow, read_candidate_tables
 from ops.lists.list_options import ListOptions, TermDetails
 from ops.lists.refusals import describe_refusal, with_checked_sheet_advice

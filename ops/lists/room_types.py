@@ -4,7 +4,7 @@ import re
 from difflib import get_close_matches
 from typing import Final
 
-from ops.lists.tables.cells import word_set, words_in
+from ops.words import word_set, words_in
 from projections.rooms.domain.catalog import CLASSROOM, LAB
 from projections.rooms.domain.name_matching import normalize_name
 

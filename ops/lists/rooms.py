@@ -8,12 +8,13 @@ from operator import attrgetter
 from typing import Final, NamedTuple
 
 from es.name_validation import TEXT_CHARS_MAX, clean_text, is_name
+from ops.diagnostic import Diagnostic
 from ops.lists.answers.column_meanings import with_meanings, without_skipped_rows
 from ops.lists.answers.list_header import KeptAnswers, ListHeader
 from ops.lists.answers.meanings import NOTHING, OTHER_VALUES, SKIP, Answers, ValueMeaning
 from ops.lists.answers.summary import ColumnTable, summarize_columns
 from ops.lists.faculty_lookup import FacultyResolver
-from ops.lists.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
+from ops.lists.files.diagnostics import Diagnostics, InvalidImportFile
 from ops.lists.files.tables import Row, read_candidate_tables
 from ops.lists.room_types import LEFT_OUT, closest_known_word, is_generic_room_type, kind_of
 from ops.lists.tables.cells import is_placeholder, split_labels, value_key

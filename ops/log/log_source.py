@@ -12,7 +12,7 @@ from nodes.config.web_interfaces import spans_machines
 from ops.log.commit_points import CommittedEvent
 from ops.log.reader import exclude_unused_log_copies, read_commit_points
 from ops.text.formatting import format_count
-lazy from nodes.rooms.client.position import NoPosition, ServersTooOld, ask_position
+lazy from nodes.rooms.clients.position import NoPosition, ServersTooOld, ask_position
 
 POLL_S: Final = 0.02
 

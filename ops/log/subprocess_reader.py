@@ -14,8 +14,8 @@ from typing import Any, Final
 
 from es.errors import LogDamaged
 from es.log.lmdb_log import has_log
+from nodes.process.interrupts import defer_interrupts
 from nodes.process.parent_death import die_with_parent
-from nodes.rooms.clients.interrupts import defer_interrupts
 from ops.errors import ChildTerminated
 from ops.log.child_process import ForkedChild, Send, SpawnedChild
 

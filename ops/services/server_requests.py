@@ -3,11 +3,11 @@
 from uuid import uuid4
 
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.client.call import ServerAnswer
-from nodes.rooms.client.routing import build_reserve
-from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.auth_monitor import NOT_REACHED
+from nodes.rooms.clients.call import ServerAnswer
 from nodes.rooms.clients.operator_client import correction_request
+from nodes.rooms.clients.routing import build_reserve
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.messages import (
     FAILED,

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from ops.lists.files.diagnostics import Diagnostic
+from ops.diagnostic import Diagnostic
 from ops.text.translations import Translations
 
 SHOWN_LINES: Final = 5

@@ -4,9 +4,10 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final
 
+from ops.diagnostic import Diagnostic
 from ops.lists.answers.meanings import NOTHING
 from ops.lists.answers.summary import ColumnSummary, ColumnValues, CountedValue
-from ops.lists.files.diagnostics import Diagnostic, Diagnostics
+from ops.lists.files.diagnostics import Diagnostics
 from ops.text.translations import Translations
 
 _VALUE_CHARS_MAX: Final = 40

@@ -20,7 +20,7 @@ from starlette.responses import JSONResponse, PlainTextResponse, Response
 from starlette.routing import Route
 
 from nodes.config.cluster import CHAT, http_address
-from nodes.rooms.clients.interrupts import interrupt_on_signals
+from nodes.process.interrupts import interrupt_on_signals
 from ops.cluster.prometheus.configuration import ScrapeTarget, list_scrape_targets
 from ops.config.directory import config_in_force
 

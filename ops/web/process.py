@@ -18,8 +18,8 @@ import uvicorn
 from es.durable_files import attach_path_to_errors
 from nodes.config.cluster import CHAT, ClusterConfig
 from nodes.config.web_interfaces import WebInterfaceConfig, spans_machines
+from nodes.process.interrupts import interrupt_on_signals
 from nodes.process.service import with_priority
-from nodes.rooms.clients.interrupts import interrupt_on_signals
 from ops.config.directory import is_cluster_directory, is_run_by_up, write_running_config
 from ops.config.settings_watcher import SettingsWatcher
 from ops.web.api import app as api

@@ -7,10 +7,10 @@ from queue import SimpleQueue
 
 import pytest
 
-from nodes.rooms.client.direct import DirectClient, Submission
-from nodes.rooms.client.request_lists import send_in_order
-from nodes.rooms.client.routing import SenderIdentity, build_reserve
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.direct import DirectClient, Submission
+from nodes.rooms.clients.request_lists import send_in_order
+from nodes.rooms.clients.routing import SenderIdentity, build_reserve
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.messages import ProgramRequest
 from projections.rooms.commands import Proposal

@@ -7,8 +7,8 @@ from uuid import uuid4
 
 import pytest
 
-from nodes.rooms.client.connection import PrimaryConnection
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.connection import PrimaryConnection
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.messages import PlacementsRequest
 from projections.rooms.commands import Amendment

@@ -11,7 +11,7 @@ from uuid import uuid4
 
 import pytest
 
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.messages import CloseRequest
 from tests.api.front_ends import ADMIN, FRONT_ENDS, Commands, HttpApi, Pages, Python, RemotePython

@@ -9,8 +9,8 @@ import pytest
 from nodes.config.cluster.model import TimingConfig
 from nodes.config.web_interfaces import WebInterfaceConfig
 from nodes.replication.status_client import fetch_status
-from nodes.rooms.client.direct import DirectClient
-from nodes.rooms.client.position import position_in
+from nodes.rooms.clients.direct import DirectClient
+from nodes.rooms.clients.position import position_in
 from ops.lab.scratch_directory import find_free_base_port
 from ops.web import process
 from ops.web.live import log_follower, position_tracker, primary_link

@@ -6,7 +6,7 @@ import stat
 from hashlib import sha256
 
 from nodes.replication.status_client import fetch_status
-from nodes.rooms.client.account import invoking_user_name
+from nodes.rooms.clients.account import invoking_user_name
 from ops.errors import USAGE
 from tests.api.browser import Browser
 from tests.process.running_cluster import aulario, wait_for

@@ -4,7 +4,7 @@ from uuid import uuid4
 
 import pytest
 
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.messages import CloseRequest, DatesRequest, OpenRequest
 from projections.rooms.domain.catalog import CLASSROOM, Room

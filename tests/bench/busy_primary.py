@@ -15,10 +15,10 @@ from typing import Any
 import click
 
 from es.replication.messages import unpack_register
+from nodes.process.interrupts import interrupt_on_signals
 from nodes.replication import witness_state_file
 from nodes.replication.datadir import register_path
 from nodes.replication.status_client import fetch_status
-from nodes.rooms.clients.interrupts import interrupt_on_signals
 from ops.config.directory import load_next_start_config
 from tests.bench.checkouts import THIS
 from tests.bench.large_term import ROOMS_PER_BUILDING, room_id

@@ -25,8 +25,8 @@ from typing import Any, Final
 import click
 
 from es.replication.timing import IDLE_AFTER_US
+from nodes.process.interrupts import interrupt_on_signals
 from nodes.rooms import principals
-from nodes.rooms.clients.interrupts import interrupt_on_signals
 from nodes.rooms.clients.program_client import AdaptiveTimeout, ProgramReply, ask
 from nodes.rooms.wire.messages import ProgramRequest
 from nodes.transport import sockets

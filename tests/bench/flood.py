@@ -25,7 +25,7 @@ from nodes.config.cluster import DEFAULT_SECURITY, SECURITY, ClusterConfig
 from nodes.replication.status_client import fetch_status
 from nodes.rooms import principals
 from nodes.rooms.permissions import PROGRAMS
-from nodes.transport.listener_names import REQUESTS
+from nodes.transport import listener_names
 from ops.commands.terminal.output import output_option, print_json, print_rows
 from ops.text.output_formats import JSON, TABLE
 from tests.bench.bench_cluster import BenchCluster, bench_cluster, run_client
@@ -133,7 +133,10 @@ def _targets(cluster: BenchCluster, where: str, numbers: Iterable[int]) -> list[
     cluster_paths = cluster.config_file, cluster.root
     if where == SERVER:
         server = cluster.running.config.preferred
-        return [Target(*cluster_paths, REQUESTS, server, str(principals.faculty(number))) for number in numbers]
+        return [
+            Target(*cluster_paths, listener_names.REQUESTS, server, str(principals.faculty(number)))
+            for number in numbers
+        ]
     return [Target(*cluster_paths, PROGRAMS, "1", str(principals.program(1, number))) for number in numbers]
 
 

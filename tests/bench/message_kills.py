@@ -29,7 +29,7 @@ from nodes.chat.wire import Read
 from nodes.config.cluster import ClusterConfig
 from nodes.config.file import render_toml
 from nodes.keys.principals import Principal
-from nodes.rooms.clients.interrupts import interrupt_on_signals
+from nodes.process.interrupts import interrupt_on_signals
 from ops.chat.bootstrap import OPERATOR, add_person, new_config
 from ops.cluster.status_polling import fetch_cluster_status, why_cluster_not_ready
 from ops.commands.terminal.output import output_option, print_rows

@@ -28,8 +28,8 @@ from nodes.chat.rpc_client import open_rpc_client, open_sockets
 from nodes.config.cluster import HOST, ClusterConfig
 from nodes.config.file import render_toml
 from nodes.keys.principals import Principal
+from nodes.process.interrupts import interrupt_on_signals
 from nodes.replication.status_client import fetch_status
-from nodes.rooms.clients.interrupts import interrupt_on_signals
 from ops.chat.bootstrap import OPERATOR, add_person, new_config
 from ops.cluster.launcher import running_cluster
 from ops.commands.terminal.output import output_option, print_rows

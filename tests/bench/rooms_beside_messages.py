@@ -21,8 +21,8 @@ from nodes.chat.principals import MANAGER, USER
 from nodes.chat.rpc_client import RequestFailed, open_rpc_client, open_sockets
 from nodes.config.cluster import BASE_PORTS, CHAT, ClusterConfig
 from nodes.keys.principals import Principal
+from nodes.process.interrupts import interrupt_on_signals
 from nodes.rooms import principals
-from nodes.rooms.clients.interrupts import interrupt_on_signals
 from nodes.transport.authorization import REQUESTS
 from ops.chat.bootstrap import OPERATOR, add_person
 from ops.cluster.status_polling import fetch_cluster_status, process_entries, why_cluster_not_ready

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from nodes.rooms.clients.interrupts import ignore_interrupts
+from nodes.process.interrupts import ignore_interrupts
 from ops.lab.check_results import UnsupportedHost
 from tests.links.orphans import is_gone
 from tests.waiting import WITHIN_S

@@ -11,8 +11,8 @@ from pathlib import Path
 import msgspec
 
 from nodes.rooms import principals
-from nodes.rooms.client.routing import SenderIdentity
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.routing import SenderIdentity
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.wire.messages import Res
 from ops.config.cluster_options import ClusterOptions
 from ops.errors import OperationError

@@ -21,8 +21,8 @@ from weakref import WeakValueDictionary
 from es.replication.fold import Fold
 from nodes.config.cluster import single_host_config
 from nodes.config.today import NOW_VARIABLE
+from nodes.process.interrupts import SIGNALS
 from nodes.rooms.clients.auth_monitor import NOT_REACHED
-from nodes.rooms.clients.interrupts import SIGNALS
 from nodes.rooms.clients.program_client import ProgramReply
 from nodes.rooms.wire.messages import Res
 from ops.cli import cli
@@ -129,9 +129,9 @@ def _ask_stopped_faculty(_faculty, _endpoint, request, *_, **__):
 def opened_campus(format_level=NEWEST_LEVEL, *, room_list=ROOM_LIST, setup=SETUP):
     """Replace the sockets, the log's files, the clock and the source of ids. Yield a campus with an empty term."""
     replacements = {
-        "nodes.rooms.client.sender.DirectClient": lambda *arguments: MemoryConnection(_CurrentDriver(), *arguments),
-        "nodes.rooms.client.sender._pools": WeakValueDictionary(),
-        "nodes.rooms.client.sender.ask": _ask_stopped_faculty,
+        "nodes.rooms.clients.sender.DirectClient": lambda *arguments: MemoryConnection(_CurrentDriver(), *arguments),
+        "nodes.rooms.clients.sender._pools": WeakValueDictionary(),
+        "nodes.rooms.clients.sender.ask": _ask_stopped_faculty,
         "ops.cluster.status_polling.fetch_status": lambda _url: None,  # the settings then come from the log
         "ops.commands.log.command_log.LocalLog": MemoryLog,
         "ops.services.logged_settings.LocalLog": MemoryLog,

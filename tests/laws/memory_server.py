@@ -11,7 +11,7 @@ from es.machine import Accepted, Refused
 from es.replication.clock_reading import ClockReading
 from es.replication.effects import ClientAnswer, SendAnswers
 from nodes.rooms import wire
-from nodes.rooms.client.direct import DirectClient
+from nodes.rooms.clients.direct import DirectClient
 from nodes.rooms.server.frontend_core import FrontendCore
 from nodes.rooms.server.metrics import ServerMetrics
 from nodes.transport.encoding import Encoding, pack_single_payload

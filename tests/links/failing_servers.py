@@ -14,7 +14,7 @@ from itertools import product
 from pathlib import Path
 
 from nodes.config.cluster import BOTH
-from nodes.rooms.clients.sustained_load import SustainedLoad
+from nodes.rooms.load.sustained_load import SustainedLoad
 from ops.cluster.launcher import RunningCluster, running_cluster
 from ops.cluster.supervisor import ERROR_PREFIX
 from ops.config.directory import log_directory, prepare_cluster

@@ -20,8 +20,8 @@ from typing import Any, Final
 import click
 
 from nodes.config.cluster import PROFILES
+from nodes.process.interrupts import ignore_interrupts, interrupt_on_signals
 from nodes.process.parent_death import die_with_parent
-from nodes.rooms.clients.interrupts import ignore_interrupts, interrupt_on_signals
 from ops.commands.terminal.output import output_option, print_table
 from ops.errors import INTEGRITY, REFUSED
 from ops.lab.check_results import CheckFailure, print_check_outcome

@@ -19,7 +19,7 @@ from nodes.config.cluster import BOTH
 from nodes.config.jetstream import JetStreamConfig
 from nodes.jetstream.stream import LogStream
 from nodes.process.loop import read_clock
-from nodes.rooms.clients.sustained_load import SustainedLoad
+from nodes.rooms.load.sustained_load import SustainedLoad
 from ops.cluster.jetstream_setup import copy_log_to_stream, find_nats_server
 from ops.cluster.launcher import RunningCluster, running_cluster
 from ops.cluster.status_polling import fetch_cluster_status, process_label

@@ -13,7 +13,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final
 
-from nodes.rooms.clients.interrupts import ignore_interrupts
+from nodes.process.interrupts import ignore_interrupts
 from ops.lab.check_results import UnsupportedHost
 from tests.links.orphans import is_gone
 

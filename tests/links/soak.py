@@ -12,7 +12,7 @@ from typing import Any, Final
 import click
 
 from nodes.config.cluster import PROFILES
-from nodes.rooms.clients.sustained_load import WINDOW, SustainedLoad
+from nodes.rooms.load.sustained_load import WINDOW, SustainedLoad
 from ops.cluster.launcher import RunningCluster, running_cluster
 from ops.commands.terminal.output import output_option, print_json
 from ops.errors import INTEGRITY, OperationError

@@ -16,7 +16,7 @@ from typing import NamedTuple
 import click
 
 from nodes.process.loop import read_clock
-from nodes.rooms.clients.sustained_load import SustainedLoad
+from nodes.rooms.load.sustained_load import SustainedLoad
 from ops.lab.check_results import CheckFailure, RunSeriesSummary
 from ops.lab.consistency_check import check_consistency, drain_load, head_seq, poll_until
 from tests.links import network

@@ -1,8 +1,8 @@
 """Load clients pause between transactions, except during a burst started with `rush`."""
 
 from es.replication.clock_reading import ClockReading
-from nodes.rooms.clients.result_journal import ResultJournal
-from nodes.rooms.clients.sustained_load import RequestPacer
+from nodes.rooms.load.result_journal import ResultJournal
+from nodes.rooms.load.sustained_load import RequestPacer
 
 NOW = ClockReading(1_000_000, 0)
 REST_US = 50_000

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from nodes.rooms.clients.sustained_load import SustainedLoad
+from nodes.rooms.load.sustained_load import SustainedLoad
 from ops.cluster.launcher import RunningCluster
 from ops.lab.consistency_check import (
     ConsistencyReport,

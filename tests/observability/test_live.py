@@ -23,7 +23,8 @@ from nodes.config.web_interfaces import web_interfaces
 from nodes.process.histogram import LEG_BOUNDS_US
 from nodes.replication.status_client import fetch_status
 from nodes.rooms import principals
-from nodes.rooms.clients.concurrent_requests import RequestToSend, run_concurrently
+from nodes.rooms.clients.request_to_send import RequestToSend
+from nodes.rooms.load.concurrent_requests import run_concurrently
 from nodes.rooms.wire.messages import ProgramRequest
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import context

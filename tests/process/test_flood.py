@@ -8,7 +8,7 @@ import pytest
 
 from nodes.rooms import principals
 from nodes.rooms.key_provisioning import ensure_keys
-from nodes.transport.listener_names import REQUESTS
+from nodes.transport import listener_names
 from ops.config.directory import run_directory
 from tests.bench.flooding_client import GARBAGE, REQUESTS, Settings, flooding
 from tests.bench.target import Target
@@ -30,7 +30,7 @@ def flooders(running: RunningCluster, server: str, kind: str) -> list[Settings]:
     ensure_keys(running.config, flooder_principals)
     config_file = run_directory(running.directory) / "cluster.toml"
     targets = [
-        Target(str(config_file), str(running.directory), REQUESTS, server, str(principal))
+        Target(str(config_file), str(running.directory), listener_names.REQUESTS, server, str(principal))
         for principal in flooder_principals
     ]
     return [Settings(target, kind, "async", kind) for target in targets]

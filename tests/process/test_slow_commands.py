@@ -9,7 +9,7 @@ from dataclasses import replace
 import pytest
 
 from nodes.config.cluster import PROFILES
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.messages import DatesRequest
 from ops.cluster.launcher import running_cluster

@@ -146,7 +146,7 @@ def test_tour_survives_its_failover_prints_a_working_audit_command_and_cleans_up
 @pytest.mark.parametrize(
     "last_call",
     [
-        "nodes.rooms.client.direct.DirectClient.__init__",
+        "nodes.rooms.clients.direct.DirectClient.__init__",
         "ops.lab.tour.client.TourClient.populate_term",
         "ops.lab.tour.command.print_welcome",
     ],

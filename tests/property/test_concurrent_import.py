@@ -7,7 +7,7 @@ from uuid import UUID
 
 import pytest
 
-from nodes.rooms.clients.concurrent_requests import RequestToSend
+from nodes.rooms.clients.request_to_send import RequestToSend
 from nodes.rooms.clients.send_queue import SendQueue
 from nodes.rooms.wire.messages import ProgramRequest
 from projections.rooms.commands import Proposal, SetTermDates

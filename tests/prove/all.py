@@ -11,7 +11,7 @@ from typing import Any, Final, NamedTuple
 
 import click
 
-from nodes.rooms.clients.interrupts import interrupt_on_signals
+from nodes.process.interrupts import interrupt_on_signals
 from ops.commands.terminal.exit_codes import OK
 from ops.errors import INTEGRITY, REFUSED
 from tests.prove.command import start

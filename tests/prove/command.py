@@ -10,7 +10,7 @@ from typing import NoReturn
 
 import click
 
-from nodes.rooms.clients.interrupts import interrupt_on_signals
+from nodes.process.interrupts import interrupt_on_signals
 from ops.commands.terminal.exit_codes import run_and_exit
 from ops.commands.terminal.output import output_option
 from ops.commands.terminal.streams import install_safe_streams

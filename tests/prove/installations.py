@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 
 import click
 
-from nodes.rooms.clients.interrupts import interrupt_on_signals
+from nodes.process.interrupts import interrupt_on_signals
 from ops.commands.terminal.output import output_option
 from ops.errors import INTEGRITY
 from ops.lab.check_results import CheckFailure, RunSeriesSummary, print_check_outcome

@@ -4,7 +4,7 @@ import random
 import shutil
 import time
 
-from nodes.rooms.clients.sustained_load import SustainedLoad
+from nodes.rooms.load.sustained_load import SustainedLoad
 from ops.lab.check_results import CheckFailure, RunSeriesSummary
 from ops.lab.consistency_check import check_consistency, drain_load
 from ops.lab.scratch_directory import scratch_directory

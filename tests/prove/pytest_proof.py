@@ -12,7 +12,7 @@ from typing import Final
 
 import click
 
-from nodes.rooms.clients.interrupts import interrupt_on_signals
+from nodes.process.interrupts import interrupt_on_signals
 from ops.errors import INTEGRITY
 from ops.lab.check_results import CheckFailure, RunSeriesSummary, print_check_outcome
 

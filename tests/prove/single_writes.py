@@ -6,7 +6,7 @@ import time
 from typing import Final
 
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.wire.messages import ProgramRequest
 from ops.lab.check_results import CheckFailure, RunSeriesSummary
 from ops.lab.scratch_directory import scratch_directory

@@ -27,8 +27,8 @@ from es.testing.checker import RequestSpan
 from nodes.config.cluster import ClusterConfig
 from nodes.process.loop import read_clock
 from nodes.rooms import principals
-from nodes.rooms.clients.sustained_load import FIRST_CLIENT_ID, SustainedLoad
 from nodes.rooms.key_provisioning import ensure_keys
+from nodes.rooms.load.sustained_load import FIRST_CLIENT_ID, SustainedLoad
 from ops.cluster.digest_status import compare_state_digests
 from ops.cluster.launcher import process_cli_arguments
 from ops.cluster.status_polling import fetch_cluster_status, process_label, urls_by_process_name, why_cluster_not_ready

@@ -14,48 +14,47 @@ from nodes.keys.secret_keys import save_secret
 from nodes.process.loop import Loop, Socket
 from nodes.rooms.permissions import PROGRAMS, ROLES
 from nodes.rooms.principals import WITNESS, Principal, faculty, program, server
-from nodes.transport import sockets
+from nodes.transport import listener_names, sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.curve import CurveSecurity
-from nodes.transport.listener_names import BATCHES, BEACONS, HEARTBEATS, REPAIR, REQUESTS, WITNESS
 from nodes.transport.sockets import Context
 
 A, B, F1, P1 = server("a"), server("b"), faculty(1), program(1)
 NAMES = (A.name, B.name)
 ANY_PORT = "tcp://127.0.0.1:*"
 LISTENERS: dict[str, tuple[Principal, Callable[[Context, str, CurveSecurity], Socket]]] = {
-    REQUESTS: (A, sockets.bind_request_router),
-    HEARTBEATS: (A, sockets.bind_heartbeat_publisher),
-    BATCHES: (A, sockets.bind_batch_publisher),
-    BEACONS: (A, sockets.bind_beacon_publisher),
-    REPAIR: (A, sockets.bind_repair_router),
-    WITNESS: (WITNESS, sockets.bind_witness_router),
+    listener_names.REQUESTS: (A, sockets.bind_request_router),
+    listener_names.HEARTBEATS: (A, sockets.bind_heartbeat_publisher),
+    listener_names.BATCHES: (A, sockets.bind_batch_publisher),
+    listener_names.BEACONS: (A, sockets.bind_beacon_publisher),
+    listener_names.REPAIR: (A, sockets.bind_repair_router),
+    listener_names.WITNESS: (WITNESS, sockets.bind_witness_router),
     PROGRAMS: (F1, partial(sockets.bind_request_router, door=PROGRAMS)),
 }
 """The owner and socket factory of each listener."""
 
 CLIENTS: dict[str, tuple[Principal, Callable[[Context, str, CurveSecurity], Socket]]] = {
-    REQUESTS: (
+    listener_names.REQUESTS: (
         F1,
         lambda context, endpoint, security: sockets.connect_request_dealer(context, endpoint, A, security),
     ),
-    HEARTBEATS: (
+    listener_names.HEARTBEATS: (
         F1,
         lambda context, endpoint, security: sockets.subscribe_to_heartbeats(context, endpoint, b"", A, security),
     ),
-    BATCHES: (
+    listener_names.BATCHES: (
         B,
         lambda context, endpoint, security: sockets.subscribe_to_batches(context, endpoint, A, security),
     ),
-    BEACONS: (
+    listener_names.BEACONS: (
         B,
         lambda context, endpoint, security: sockets.subscribe_to_beacons(context, endpoint, A, security),
     ),
-    REPAIR: (
+    listener_names.REPAIR: (
         B,
         lambda context, endpoint, security: sockets.connect_repair_dealer(context, endpoint, A, security),
     ),
-    WITNESS: (A, sockets.connect_witness_dealer),
+    listener_names.WITNESS: (A, sockets.connect_witness_dealer),
     PROGRAMS: (P1, lambda context, endpoint, security: sockets.request_req(context, endpoint, F1, security)),
 }
 """An authorized principal and its socket factory, for each listener."""

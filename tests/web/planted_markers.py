@@ -4,7 +4,7 @@ import re
 from uuid import uuid4
 
 from nodes.rooms import principals
-from nodes.rooms.client.sender import Sender, SenderIdentity
+from nodes.rooms.clients.sender import Sender, SenderIdentity
 from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.messages import ReinstateRequest
 from ops.commands.cluster.grants import open_grant_log

@@ -3,7 +3,7 @@
 from datetime import date, timedelta
 from itertools import count
 
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.principals import OPERATOR
 from ops.log.local_log import LocalLog
 from projections.rooms.domain.years import last_day_of_year, year_name

@@ -5,7 +5,7 @@ from copy import copy
 import pytest
 from playwright.sync_api import expect
 
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.wire.messages import ProgramRequest
 from projections.rooms.domain.requirements import Requirements
 from tests.web.client import Client

@@ -4,7 +4,7 @@ from datetime import date
 
 import pytest
 
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.messages import TermChangeReply
 from ops.log.local_log import LocalLog

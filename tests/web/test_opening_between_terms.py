@@ -5,7 +5,7 @@ from uuid import uuid4
 
 import pytest
 
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.messages import OpenRequest
 from tests.web.fall_and_spring import ROOMS, YEAR, add_term, fall_and_spring, terms_of

@@ -6,7 +6,7 @@ from uuid import uuid4
 import pytest
 
 from nodes.rooms import principals
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.wire.messages import ProgramRequest
 from projections.rooms.commands import Proposal, Reserve
 from projections.rooms.domain.attribution import PROXY, Attribution

@@ -7,8 +7,8 @@ from threading import Event
 
 import pytest
 
-from nodes.rooms.client.connection import PrimaryConnection
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.connection import PrimaryConnection
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.messages import DirectoryRequest
 from ops.services.imports.undo_sending import UndoSender
@@ -94,7 +94,7 @@ def test_all_batches_use_the_kept_connection_of_the_interface(site, running, mon
         return ask(connection, *values, **options)
 
     monkeypatch.setattr(PrimaryConnection, "ask", record_connection)
-    monkeypatch.setattr("nodes.rooms.client.sender.BATCH_MAX", 2)
+    monkeypatch.setattr("nodes.rooms.clients.sender.BATCH_MAX", 2)
     site.browse(running.undo_path, language="en").click("Undo the import")
     wait_for(lambda: not site.rows("undo-import", running.id, "--dry-run"), "the undo")
     assert len(connections) > 2

@@ -5,7 +5,7 @@ import re
 import pytest
 from playwright.sync_api import expect
 
-from nodes.rooms.client.request_lists import AT_ONCE_MAX
+from nodes.rooms.clients.request_lists import AT_ONCE_MAX
 from tests.web.client import Upload
 from tests.web.uploads import open_term, preview, send
 

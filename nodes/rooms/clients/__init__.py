@@ -1,1 +1,1 @@
-"""Clients of a room allocation cluster: academic programs, operators, load generators and an authentication probe."""
+"""Clients of a room allocation cluster. Commands, pages, the API, imports and mail all send through `sender.Sender`."""

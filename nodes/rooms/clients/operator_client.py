@@ -7,7 +7,7 @@ from typing import NamedTuple, TypeAlias, overload
 from nodes.config.cluster import TimingConfig
 from nodes.process.loop import read_clock
 from nodes.rooms import wire
-from nodes.rooms.client.connection import PrimaryConnection
+from nodes.rooms.clients.connection import PrimaryConnection
 from nodes.rooms.wire.messages import CorrectRequest, PlacementsRequest, RegistrarAnswer, RegistrarRequest
 from nodes.transport.encoding import SINGLE_NODES_MAX, Encoding, pack_single_payload
 from nodes.transport.sockets import Context, SocketSecurity

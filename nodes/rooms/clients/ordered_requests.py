@@ -14,8 +14,8 @@ from nodes.config.cluster import FacultyConfig
 from nodes.process.host_names import wait_for_addresses
 from nodes.process.loop import Loop
 from nodes.rooms import principals
-from nodes.rooms.clients.concurrent_requests import ASKS_MAX, SLACK_US, RequestToSend
 from nodes.rooms.clients.faculty_connection import FacultyConnection
+from nodes.rooms.clients.request_to_send import ASKS_MAX, SLACK_US, RequestToSend
 from nodes.rooms.clients.send_queue import SendQueue
 from nodes.rooms.wire.messages import NOT_RETRIED, UNKNOWN, ProgramRequest, Res
 from nodes.rooms.wire.older_releases import too_old_refusal

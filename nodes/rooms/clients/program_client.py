@@ -6,10 +6,10 @@ from uuid import uuid4
 
 from nodes.keys.principals import Principal
 from nodes.process.host_names import wait_for_addresses
+from nodes.process.interrupts import interruptible
 from nodes.process.loop import read_clock
 from nodes.rooms import wire
 from nodes.rooms.clients.auth_monitor import not_reached_result
-from nodes.rooms.clients.interrupts import interruptible
 from nodes.rooms.clients.request_attempt import send_once
 from nodes.rooms.wire.messages import UNKNOWN, ProgramRequest, Res
 from nodes.rooms.wire.older_releases import too_old_refusal

@@ -5,9 +5,9 @@ from typing import Final, NamedTuple
 import zmq
 
 from nodes.keys.principals import Principal
+from nodes.process.interrupts import interruptible
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.auth_monitor import REFUSED_US, AuthMonitor
-from nodes.rooms.clients.interrupts import interruptible
 from nodes.transport import sockets
 from nodes.transport.sockets import Context, SocketSecurity
 

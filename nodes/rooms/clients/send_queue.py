@@ -10,7 +10,7 @@ from datetime import date
 from typing import Final
 
 from nodes.config.cluster import FacultyConfig
-from nodes.rooms.clients.concurrent_requests import RequestToSend
+from nodes.rooms.clients.request_to_send import RequestToSend
 from nodes.rooms.wire.messages import ProgramRequest
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, SLOTS_A_WEEK, meetings
 

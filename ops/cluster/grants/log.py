@@ -8,8 +8,8 @@ from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.keys.key_file import KeysError
 from nodes.keys.secret_keys import has_secret
 from nodes.rooms import principals
-from nodes.rooms.client.routing import SenderIdentity
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.routing import SenderIdentity
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.outage_reasons import is_copy_shortage
 from nodes.rooms.principals import OPERATOR, Principal
 from nodes.rooms.wire.messages import UNKNOWN, DirectoryRequest, Receipt, Res

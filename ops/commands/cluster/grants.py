@@ -4,7 +4,7 @@ from pathlib import Path
 
 from es.log.lmdb_log import has_log
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.client.account import invoking_user_name
+from nodes.rooms.clients.account import invoking_user_name
 from ops.cluster.grants.log import GrantLog
 from ops.cluster.grants.store import GrantStore
 from ops.commands.log.queries import warn_if_outdated

@@ -8,12 +8,12 @@ import click
 
 from es.name_validation import ID_MAX
 from nodes.config.cluster import ClusterConfig
+from nodes.process.interrupts import interrupt_on_signals
 from nodes.rooms import wire
-from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.auth_monitor import NOT_REACHED
-from nodes.rooms.clients.interrupts import interrupt_on_signals
 from nodes.rooms.clients.operator_client import payload_of
 from nodes.rooms.clients.program_client import NOT_LET_IN
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.permissions import ROLES
 from nodes.rooms.principals import OPERATOR, Principal
 from nodes.rooms.wire.messages import (

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from nodes.rooms.clients.interrupts import defer_interrupts, interruptible
+from nodes.process.interrupts import defer_interrupts, interruptible
 from ops.commands.terminal.exit_codes import OK, StdoutWriteFailed
 from ops.errors import UNREACHABLE
 

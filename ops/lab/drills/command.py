@@ -13,8 +13,8 @@ from typing import Any, Final, NamedTuple
 import click
 
 from nodes.config.cluster import PROFILES
-from nodes.rooms.clients.interrupts import interrupt_on_signals
-from nodes.rooms.clients.sustained_load import PROGRAM_PATIENCE_US, WINDOW
+from nodes.process.interrupts import interrupt_on_signals
+from nodes.rooms.load.sustained_load import PROGRAM_PATIENCE_US, WINDOW
 from ops.cluster.launcher import running_cluster
 from ops.commands.terminal.exit_codes import OK
 from ops.commands.terminal.output import output_option, print_json, print_table

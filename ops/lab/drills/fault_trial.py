@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from es.testing.checker import RequestSpan
 from nodes.process.loop import read_clock
-from nodes.rooms.clients.sustained_load import SustainedLoad
+from nodes.rooms.load.sustained_load import SustainedLoad
 from ops.cluster.launcher import RunningCluster
 from ops.cluster.status_polling import fetch_cluster_status, why_cluster_not_ready
 from ops.errors import UNREACHABLE, OperationError

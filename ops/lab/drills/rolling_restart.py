@@ -13,7 +13,7 @@ import click
 
 from es.testing.checker import RequestSpan
 from nodes.process.loop import read_clock
-from nodes.rooms.clients.sustained_load import WINDOW, SustainedLoad
+from nodes.rooms.load.sustained_load import WINDOW, SustainedLoad
 from ops.cluster.launcher import RunningCluster, running_cluster
 from ops.commands.terminal.exit_codes import OK
 from ops.lab.consistency_check import ConsistencyReport, check_consistency, drain_load, head_seq, poll_until

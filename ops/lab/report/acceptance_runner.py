@@ -16,7 +16,7 @@ from uuid import uuid4
 from nodes.config.cluster import FacultyConfig
 from nodes.config.file import render_toml
 from nodes.replication.status_client import fetch_status
-from nodes.rooms.clients.concurrent_requests import RequestToSend
+from nodes.rooms.clients.request_to_send import RequestToSend
 from nodes.rooms.wire.messages import ProgramRequest
 from ops.lab.consistency_check import are_servers_converged
 from ops.lab.drills.tcp_relay import Direction, TcpRelay

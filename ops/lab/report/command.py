@@ -11,7 +11,7 @@ from typing import Any, Final
 import click
 
 from es.machine import Event
-from nodes.rooms.clients.interrupts import ignore_interrupts, interrupt_on_signals
+from nodes.process.interrupts import ignore_interrupts, interrupt_on_signals
 from ops.commands.terminal.exit_codes import OK
 from ops.commands.terminal.options import DIRECTORY
 from ops.commands.terminal.output import output_option, print_json, print_rows, print_table

@@ -8,8 +8,9 @@ from typing import Any, Final
 
 from nodes.config.cluster import FacultyConfig
 from nodes.rooms import principals
-from nodes.rooms.clients.concurrent_requests import RequestToSend, run_concurrently
-from nodes.rooms.clients.result_journal import ResultJournal
+from nodes.rooms.clients.request_to_send import RequestToSend
+from nodes.rooms.load.concurrent_requests import run_concurrently
+from nodes.rooms.load.result_journal import ResultJournal
 from nodes.rooms.wire.messages import ProgramRequest
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, SocketSecurity, context

@@ -5,7 +5,7 @@ from typing import Final
 
 from nodes.config.cluster import PATTERNS
 from nodes.process.loop import read_clock
-from nodes.rooms.clients.concurrent_requests import RequestToSend
+from nodes.rooms.clients.request_to_send import RequestToSend
 from nodes.rooms.wire.messages import ProgramRequest
 from ops.lab.report.load_driver import LoadDriver, first_result_after_failover
 from ops.lab.report.run_record import ConcurrencyStep, LoadRound, LoadSpec, PrimaryKill

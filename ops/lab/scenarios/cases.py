@@ -7,8 +7,8 @@ from typing import Any, Final, NamedTuple
 from uuid import uuid4
 
 from nodes.rooms import principals
-from nodes.rooms.clients.concurrent_requests import RequestToSend
 from nodes.rooms.clients.operator_client import ProposalReply, ServerReply, ask_servers
+from nodes.rooms.clients.request_to_send import RequestToSend
 from nodes.rooms.wire.messages import UNKNOWN, ProgramRequest, Res
 from nodes.transport.curve import security_of
 from ops.config.catalog_file import configured_catalog

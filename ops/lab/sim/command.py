@@ -7,7 +7,7 @@ from typing import Any, Final
 import click
 
 from es.testing.fault_profile import RATES
-from nodes.rooms.clients.interrupts import interrupt_on_signals
+from nodes.process.interrupts import interrupt_on_signals
 from ops.commands.terminal.exit_codes import OK
 from ops.commands.terminal.output import output_option
 from ops.errors import REFUSED

@@ -3,10 +3,10 @@
 from collections.abc import Sequence
 from typing import Final
 
+from nodes.process.interrupts import defer_interrupts
 from nodes.rooms import principals
-from nodes.rooms.client.sender import Sender
-from nodes.rooms.clients.concurrent_requests import RequestToSend
-from nodes.rooms.clients.interrupts import defer_interrupts
+from nodes.rooms.clients.request_to_send import RequestToSend
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.messages import DatesRequest, PlacementsRequest, ProgramRequest, ReleaseRequest, Res, RulesRequest
 from ops.errors import UNREACHABLE, OperationError

@@ -15,7 +15,7 @@ import click
 from nodes.config.cluster import BOTH
 from nodes.config.file import ENVIRONMENT_PREFIX
 from nodes.config.today import NOW_VARIABLE
-from nodes.rooms.clients.interrupts import interrupt_on_signals
+from nodes.process.interrupts import interrupt_on_signals
 from ops.cluster.launcher import RunningCluster, running_cluster
 from ops.cluster.listen_address import IpAddress
 from ops.cluster.status_polling import fetch_cluster_status, why_cluster_not_ready

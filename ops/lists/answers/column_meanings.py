@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import lru_cache
 
+from ops.diagnostic import Diagnostic
 from ops.lists.answers.meanings import (
     CLASSROOM,
     COLUMN_RANGE,
@@ -17,16 +18,16 @@ from ops.lists.answers.meanings import (
     WEEKS,
     ValueMeaning,
 )
-from ops.lists.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
+from ops.lists.files.diagnostics import Diagnostics, InvalidImportFile
 from ops.lists.files.tables import Row, RowMeaning
 from ops.lists.request_rows import CLASSROOMS, DATES, LABS, WEEKDAYS
 from ops.lists.request_rows import WEEKS as WEEKS_FIELD
 from ops.lists.tables.cells import means_no, value_key
 from ops.lists.tables.columns import DAYS, FROM, HOURS, cell_at, collapse_whitespace, truncate_for_message
 from ops.lists.tables.table_detection import DetectedTable
-from ops.lists.times.time_parser import WORD, words_after_times
-from ops.lists.times.week_parser import parse_weeks
-from ops.lists.times.weekdays import TimeParseError
+from ops.times.time_parser import WORD, words_after_times
+from ops.times.week_parser import parse_weeks
+from ops.times.weekdays import TimeParseError
 
 
 class ColumnMeanings:

@@ -6,6 +6,7 @@ from dataclasses import replace
 from hashlib import sha256
 from typing import Final, NamedTuple
 
+from ops.diagnostic import Diagnostic
 from ops.lists.answers.answer_lookup import (
     KEY_ROLES,
     answers_of,
@@ -35,7 +36,7 @@ from ops.lists.answers.meanings import (
     ValueMeaning,
     fields_stated_by,
 )
-from ops.lists.files.diagnostics import Diagnostic, InvalidImportFile
+from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.files.tables import DecodedFile
 from ops.lists.list_options import ListOptions
 from ops.lists.request_import import RequestImport

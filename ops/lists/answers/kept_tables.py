@@ -5,9 +5,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
+from ops.diagnostic import Diagnostic
 from ops.lists.answers.column_meanings import with_meanings
 from ops.lists.courses.roomless_rows import is_undecided
-from ops.lists.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
+from ops.lists.files.diagnostics import Diagnostics, InvalidImportFile
 from ops.lists.files.tables import DecodedFile, SourceRow
 from ops.lists.list_options import ListOptions, TermDetails
 from ops.lists.request_import import RequestImport

@@ -4,14 +4,16 @@ from collections.abc import Collection, Iterable, Sequence
 from itertools import islice
 from typing import Final, NamedTuple
 
+from ops.diagnostic import Diagnostic
 from ops.lists.answers.meanings import COLUMN_RANGE, NOTHING, OTHER_VALUES, UNDECIDED, AppliedMeanings
-from ops.lists.files.diagnostics import UNUSED_COLUMN_WARNINGS, Diagnostic
+from ops.lists.files.diagnostics import UNUSED_COLUMN_WARNINGS
 from ops.lists.files.tables import DecodedFile
 from ops.lists.request_rows import CODE, CRN, GROUP, NOTE, PROGRAM, SKIP_FLAG, STATUS, WEEKDAYS
-from ops.lists.tables.cells import value_key, words_in
+from ops.lists.tables.cells import value_key
 from ops.lists.tables.columns import BUILDING, FROM, HOURS, IGNORED, LABELS, ROOM, TYPE
 from ops.lists.tables.table_detection import DetectedTable
-from ops.lists.times.time_parser import mentions_time
+from ops.times.time_parser import mentions_time
+from ops.words import words_in
 
 UNCLEAR, ANSWERED, MARKS, TYPES, UNUSED = "unclear", "defined", "marks", "types", "unused"
 """Why a column's values are shown."""

@@ -18,9 +18,10 @@ from ops.lists.courses.sections import ImportedSection, is_room_name
 from ops.lists.files.tables import Row
 from ops.lists.list_options import TermDetails
 from ops.lists.request_rows import ACCOUNTS, CROSS_LISTING, INSTRUCTOR, STATUS, ParsedRequestRow
-from ops.lists.tables.cells import means_no, words_in
+from ops.lists.tables.cells import means_no
 from ops.lists.tables.columns import BUILDING, ROOM, cache_by_cells, cell_at, cells_at, stated_cells
 from ops.lists.tables.table_detection import DetectedTable
+from ops.words import words_in
 from projections.rooms.domain.catalog import SEATS_MAX, Catalog
 from projections.rooms.domain.instructors import combined_times, with_instructors
 from projections.rooms.domain.name_matching import normalize_name

@@ -7,8 +7,8 @@ bookings shows which of them are new or changed, and must be left out.
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
+from ops.diagnostic import Diagnostic
 from ops.lists.courses.sections import ImportedSection, SkippedRow
-from ops.lists.files.diagnostics import Diagnostic
 from ops.lists.files.tables import SourceRow
 from ops.lists.tables.columns import SEATS
 from ops.lists.tables.table_detection import DetectedTable

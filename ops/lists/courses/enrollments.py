@@ -11,9 +11,10 @@ from ops.lists.courses.extra_columns import ENROLLMENT_WORDS, LIMIT_WORDS
 from ops.lists.files.diagnostics import Diagnostics
 from ops.lists.files.tables import Row
 from ops.lists.request_rows import SECTIONS
-from ops.lists.tables.cells import is_placeholder, parse_whole_number, word_set, words_in
+from ops.lists.tables.cells import is_placeholder, parse_whole_number
 from ops.lists.tables.columns import SEATS, SEATS_WORDS, cell_at, field_for_title, stated_cells
 from ops.lists.tables.table_detection import DetectedTable
+from ops.words import word_set, words_in
 from projections.rooms.domain.catalog import SEATS_MAX
 
 _GROUPED: Final = re.compile(r"[1-9]\d?[,.' \u2019]\d{3}")

@@ -28,7 +28,7 @@ from ops.lists.request_rows import (
     STUDENTS_WORDS,
     TITLE,
 )
-from ops.lists.tables.cells import parse_whole_number, word_set, words_in
+from ops.lists.tables.cells import parse_whole_number
 from ops.lists.tables.columns import (
     BUILDING,
     DAYS,
@@ -42,7 +42,8 @@ from ops.lists.tables.columns import (
     field_for_title,
 )
 from ops.lists.tables.table_detection import DetectedTable
-from ops.lists.times.durations import HOUR_WORDS, MINUTE_WORDS
+from ops.times.durations import HOUR_WORDS, MINUTE_WORDS
+from ops.words import word_set, words_in
 
 ENROLLMENT_WORDS: Final = word_set(f"{STUDENTS_WORDS} enrolled enrollment enrolment enroll enrl registered")
 LIMIT_WORDS: Final = word_set("max maximum maximo maxima limit limite cap cupo cupos vagas")

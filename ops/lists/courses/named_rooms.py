@@ -5,8 +5,9 @@ from functools import cache
 
 from ops.lists.files.tables import Row
 from ops.lists.rooms import NO_BUILDING, prefix_with_building
-from ops.lists.tables.cells import is_placeholder, split_labels, words_in
+from ops.lists.tables.cells import is_placeholder, split_labels
 from ops.lists.tables.columns import cell_at
+from ops.words import words_in
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.name_matching import normalize_name
 

@@ -25,10 +25,11 @@ from ops.lists.courses.sections import (
 from ops.lists.files.diagnostics import Diagnostics
 from ops.lists.files.tables import Row
 from ops.lists.request_builder import RequestBuilder
-from ops.lists.tables.cells import split_labels, words_in
+from ops.lists.tables.cells import split_labels
 from ops.lists.tables.columns import cell_at, cells_at
 from ops.lists.tables.table_detection import DetectedTable
 from ops.lists.times.meeting_rows import RowTimesParser
+from ops.words import words_in
 from projections.rooms.domain.meeting_times import (
     Hours,
     are_valid_hours,

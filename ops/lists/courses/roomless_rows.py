@@ -6,12 +6,13 @@ from dataclasses import replace
 from functools import lru_cache
 from typing import Final
 
+from ops.diagnostic import Diagnostic
 from ops.lists.ambiguous_columns import is_building_title, is_place_title, is_room_title
 from ops.lists.courses.named_rooms import RoomFinder
-from ops.lists.files.diagnostics import Diagnostic, Diagnostics
+from ops.lists.files.diagnostics import Diagnostics
 from ops.lists.files.tables import Row
 from ops.lists.request_rows import NOTE, SKIP_FLAG, STATUS
-from ops.lists.tables.cells import is_placeholder, means_no, word_set, words_in
+from ops.lists.tables.cells import is_placeholder, means_no
 from ops.lists.tables.columns import (
     BUILDING,
     IGNORED,
@@ -22,6 +23,7 @@ from ops.lists.tables.columns import (
     truncate_for_message,
 )
 from ops.lists.tables.table_detection import DetectedTable
+from ops.words import word_set, words_in
 from projections.rooms.domain.name_matching import normalize_name
 
 # The patterns match words as `_normalized_words` returns them.

@@ -8,13 +8,14 @@ from functools import cache, partial
 from itertools import filterfalse
 from typing import Final
 
+from ops.diagnostic import Diagnostic
 from ops.lists.courses.booked_parts import divide_by_room, divide_like_bookings
 from ops.lists.courses.legacy_ids import rows_of_older_releases, table_of_older_releases, with_older_release_ids
 from ops.lists.courses.overlapping_rows import merge_overlaps, separate_parallel_classes
 from ops.lists.courses.section_dates import with_exact_dates
 from ops.lists.courses.sections import ImportedSection, SkippedRow, merge_rows, read_sections
 from ops.lists.courses.simultaneous_rooms import SimultaneousRooms
-from ops.lists.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
+from ops.lists.files.diagnostics import Diagnostics, InvalidImportFile
 from ops.lists.files.tables import Row
 from ops.lists.list_options import ListOptions
 from ops.lists.request_builder import RequestBuilder

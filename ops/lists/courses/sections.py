@@ -13,14 +13,15 @@ from operator import attrgetter
 from typing import Final, NamedTuple
 
 from es.name_validation import clean_text
+from ops.diagnostic import Diagnostic
 from ops.lists.ambiguous_columns import descriptive_columns, possible_course_columns
 from ops.lists.answers.column_meanings import with_meanings
 from ops.lists.courses.extra_columns import mark_named_extra_columns, place_columns
-from ops.lists.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
+from ops.lists.files.diagnostics import Diagnostics, InvalidImportFile
 from ops.lists.files.tables import DecodedFile, Row
 from ops.lists.list_options import ListOptions
 from ops.lists.request_rows import CRN, GROUP, PROGRAM, SECTIONS, WEEKDAYS, ParsedRequestRow, RequestRowParser
-from ops.lists.tables.cells import detect_spreadsheet_conversion, means_no, words_in
+from ops.lists.tables.cells import detect_spreadsheet_conversion, means_no
 from ops.lists.tables.columns import (
     DAYS,
     FACULTY,
@@ -40,7 +41,8 @@ from ops.lists.times.meeting_rows import RowTimesParser
 from ops.lists.times.row_weeks import RowWeeksParser
 from ops.lists.times.schedule_columns import resolve_ambiguous_columns, without_unusable_dates
 from ops.lists.times.week_column import detect_calendar_weeks
-from ops.lists.times.weekdays import TimeParseError
+from ops.times.weekdays import TimeParseError
+from ops.words import words_in
 from projections.rooms.domain.meeting_times import (
     Hours,
     Weeks,

@@ -17,7 +17,8 @@ lazy from chardet import detect_all
 
 from es.name_validation import without_invisible
 from nodes.config.text_encoding import decode_text, error_line_number
-from ops.lists.files.diagnostics import Diagnostic, InvalidImportFile
+from ops.diagnostic import Diagnostic
+from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.files.workbook import NUMBER, ROWS_MAX, TABLE_ROWS_MAX, SheetRow, read_sheets
 
 FILE_MB_MAX: Final = 100

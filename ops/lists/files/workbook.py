@@ -22,7 +22,8 @@ lazy from python_calamine import (
     SheetVisibleEnum,
 )
 
-from ops.lists.files.diagnostics import Diagnostic, InvalidImportFile
+from ops.diagnostic import Diagnostic
+from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.files.number_formats import NumberFormat, format_as_displayed, format_plain_number
 from ops.lists.files.sheet_xml import SheetDetails, read_sheet_details
 from ops.lists.files.xlsx_truncation import truncate_sheets

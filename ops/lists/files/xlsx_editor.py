@@ -18,7 +18,8 @@ from zipfile import ZIP_DEFLATED, BadZipFile, ZipFile
 lazy from xlsxwriter import Workbook
 lazy from xlsxwriter.exceptions import XlsxInputError
 
-from ops.lists.files.diagnostics import Diagnostic, InvalidImportFile
+from ops.diagnostic import Diagnostic
+from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.files.sheet_xml import column_index, xlsx_sheet_files
 from ops.lists.files.tables import Row, Table
 

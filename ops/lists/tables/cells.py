@@ -5,11 +5,9 @@ from functools import lru_cache
 from typing import Final
 
 from es.name_validation import TEXT_CHARS_MAX, clean_text
-from ops.lists.times.calendar_names import fold_case, load_all_languages
+from ops.times.calendar_names import fold_case, load_all_languages
+from ops.words import word_set
 from projections.rooms.domain.name_matching import normalize_name
-
-_WORD: Final = re.compile(r"[^\W_]+")
-_CAPITAL: Final = re.compile(r"(?<=[a-z])(?=[A-Z])")
 
 _NUMBER: Final = re.compile(r"([0-9]{1,6})([.,]0{1,2})?")
 _PLACEHOLDERS: Final = frozenset(("", "-", "?", "n/a", "na", "n.a.", "s/d", "nd", "n/d"))
@@ -19,16 +17,6 @@ _DATE: Final = re.compile(r"\d{4}-\d\d-\d\d|\d{1,2}([./])\d{1,2}\1\d{4}|\d{1,2}[
 _SCIENTIFIC: Final = re.compile(r"\d([.,]\d+)?E\+\d+")
 _ERROR: Final = re.compile(r"#(?:N/[ADB]|NV|¡?[^\W\d_]{3,}(?:/0)?!|¿?[^\W\d_]{3,}\?|#{2,})|Err:\d{3}")
 """Spreadsheet errors in a CSV file, in any language: `#N/A`, `#¡VALOR!`, `#NAME?`, `#DIV/0!`, `####`, `Err:502`."""
-
-
-def word_set(text: str) -> frozenset[str]:
-    """Return the set of space-separated words in `text`, which must already be normalized as by `words_in`."""
-    return frozenset(text.split())
-
-
-def words_in(text: str) -> list[str]:
-    """Return the normalized words of `text`. Both `roomName` and `room_name` consist of two words."""
-    return _WORD.findall(normalize_name(_CAPITAL.sub(" ", text)))
 
 
 @lru_cache(maxsize=4_096)

@@ -3,9 +3,10 @@
 from collections.abc import Iterable, Sequence
 from typing import Final
 
+from ops.diagnostic import Diagnostic
 from ops.lists.answers.column_meanings import with_meanings
 from ops.lists.answers.summary import ColumnTable, summarize_columns
-from ops.lists.files.diagnostics import Diagnostic, InvalidImportFile
+from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.files.tables import DecodedFile, Table
 from ops.lists.tables.cells import value_key
 from ops.lists.tables.columns import IGNORED, ColumnVocabulary, name_columns

@@ -10,7 +10,8 @@ from typing import Final, NamedTuple
 from es.name_validation import clean_text
 from ops.lists.files.tables import Row, Table
 from ops.lists.files.workbook import HEADER_ROWS_MAX
-from ops.lists.tables.cells import is_placeholder, value_key, word_set, words_in
+from ops.lists.tables.cells import is_placeholder, value_key
+from ops.words import word_set, words_in
 
 IGNORED: Final = "-"
 ROOM, TYPE, BUILDING, SEATS, LABELS, FACULTY = "room", "type", "building", "seats", "labels", "faculty"

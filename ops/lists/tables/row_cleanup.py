@@ -5,8 +5,9 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final
 
 from ops.lists.files.tables import Row
-from ops.lists.tables.cells import parse_whole_number, word_set, words_in
+from ops.lists.tables.cells import parse_whole_number
 from ops.lists.tables.columns import DAYS, FACULTY, FROM, HOURS, LABELS, SEATS, UNTIL, Column, cell_at, column_cells
+from ops.words import word_set, words_in
 
 _ZERO_DECIMAL: Final = re.compile(r"\d+\.0")
 _THOUSANDS: Final = re.compile(r"[1-9]\d?([,.' \u2019])\d{3}")

@@ -7,8 +7,9 @@ from functools import cached_property
 from typing import Final
 
 from es.name_validation import normalize_nfc
+from ops.diagnostic import Diagnostic
 from ops.lists.answers.meanings import AppliedMeanings
-from ops.lists.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
+from ops.lists.files.diagnostics import Diagnostics, InvalidImportFile
 from ops.lists.files.tables import (
     COLUMNS_MAX,
     DecodedFile,
@@ -54,7 +55,7 @@ from ops.lists.tables.columns import (
     truncate_for_message,
 )
 from ops.lists.tables.row_cleanup import strip_zero_decimals, with_normalized_numbers
-from ops.lists.times.time_parser import are_mostly_times
+from ops.times.time_parser import are_mostly_times
 from projections.rooms.domain.name_matching import normalize_name
 
 ALL_SHEETS: Final = "*"

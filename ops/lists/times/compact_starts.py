@@ -8,15 +8,15 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final
 
+from ops.diagnostic import Diagnostic
 from ops.lists.courses.extra_columns import extra_field_for_title
-from ops.lists.files.diagnostics import Diagnostic
 from ops.lists.files.tables import Row
 from ops.lists.list_options import ListOptions
 from ops.lists.request_rows import DURATION, SECTIONS
 from ops.lists.tables.columns import FROM, HOURS, UNTIL, cell_at, field_for_title
 from ops.lists.tables.row_cleanup import with_cell
 from ops.lists.tables.table_detection import DetectedTable
-from ops.lists.times.time_parser import EARLIEST
+from ops.times.time_parser import EARLIEST
 from projections.rooms.domain.meeting_times import SLOT_MINUTES
 
 _COMPACT_TIME: Final = re.compile(r"([01]?\d|2[0-3])([0-5]\d)")

@@ -12,8 +12,8 @@ from ops.lists.request_rows import DATES, GROUP, PROGRAM, SECTIONS
 from ops.lists.tables.cells import is_placeholder
 from ops.lists.tables.columns import FROM, HOURS, UNTIL, cache_by_cells, cell_at, cells_at, field_for_title
 from ops.lists.tables.table_detection import DetectedTable
-from ops.lists.times.date_parser import DateParser, is_open_range, split_date_and_time, split_date_range
-from ops.lists.times.weekdays import TimeParseError
+from ops.times.date_parser import DateParser, is_open_range, split_date_and_time, split_date_range
+from ops.times.weekdays import TimeParseError
 from projections.rooms.domain.term_calendar import TermCalendar
 
 _MONTHS: Final = 12

@@ -11,14 +11,15 @@ from datetime import datetime
 from typing import Final
 from zoneinfo import ZoneInfo
 
-from ops.lists.files.diagnostics import Diagnostic, Diagnostics
+from ops.diagnostic import Diagnostic
+from ops.lists.files.diagnostics import Diagnostics
 from ops.lists.request_rows import DATE_WORDS, DATES, WEEKDAYS, WEEKS
-from ops.lists.tables.cells import word_set, words_in
 from ops.lists.tables.columns import DAYS, FROM, HOURS, IGNORED, UNTIL, cell_at
 from ops.lists.tables.row_cleanup import with_replaced_cells
 from ops.lists.tables.table_detection import DetectedTable
-from ops.lists.times.date_parser import cells_with_dates, split_date_and_time
-from ops.lists.times.time_parser import starts_with_time
+from ops.times.date_parser import cells_with_dates, split_date_and_time
+from ops.times.time_parser import starts_with_time
+from ops.words import word_set, words_in
 
 _WITH_OFFSET: Final = re.compile(
     r"\d{4}-\d\d-\d\d[T ](?P<time>\d\d:\d\d)(?P<seconds>:\d\d(?:\.\d+)?)? ?(?P<offset>Z|UTC|[+-]\d\d(?::?\d\d)?)"

@@ -11,8 +11,8 @@ from functools import cache, cached_property
 from itertools import chain, zip_longest
 from typing import Final
 
+from ops.diagnostic import Diagnostic
 from ops.lists.courses.roomless_rows import is_undecided, means_no_time
-from ops.lists.files.diagnostics import Diagnostic
 from ops.lists.files.tables import Row
 from ops.lists.request_rows import (
     DURATION,
@@ -20,7 +20,7 @@ from ops.lists.request_rows import (
     WEEKDAYS,
     WEEKS,
 )
-from ops.lists.tables.cells import detect_spreadsheet_conversion, is_placeholder, means_no, words_in
+from ops.lists.tables.cells import detect_spreadsheet_conversion, is_placeholder, means_no
 from ops.lists.tables.columns import (
     DAYS,
     FROM,
@@ -34,9 +34,9 @@ from ops.lists.tables.columns import (
 )
 from ops.lists.tables.table_detection import DetectedTable
 from ops.lists.times.date_cells import RowDates
-from ops.lists.times.date_parser import is_serial_date, split_date_and_time
-from ops.lists.times.durations import is_assumed_to_be_hours, parse_duration_minutes
-from ops.lists.times.time_parser import (
+from ops.times.date_parser import is_serial_date, split_date_and_time
+from ops.times.durations import is_assumed_to_be_hours, parse_duration_minutes
+from ops.times.time_parser import (
     EARLIEST,
     LONGEST,
     MIDNIGHT,
@@ -49,7 +49,8 @@ from ops.lists.times.time_parser import (
     starts_with_time,
     words_after_times,
 )
-from ops.lists.times.weekdays import TimeParseError
+from ops.times.weekdays import TimeParseError
+from ops.words import words_in
 from projections.rooms.domain.meeting_times import (
     SLOT_MINUTES,
     SLOTS_A_DAY,

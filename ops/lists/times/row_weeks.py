@@ -30,8 +30,8 @@ from ops.lists.tables.table_detection import DetectedTable
 from ops.lists.times.date_cells import RowDates
 from ops.lists.times.meeting_rows import RowTimesParser, weekdays_of
 from ops.lists.times.week_column import WeekColumn
-from ops.lists.times.week_parser import find_week_numbers, parse_week_numbers
-from ops.lists.times.weekdays import TimeParseError
+from ops.times.week_parser import find_week_numbers, parse_week_numbers
+from ops.times.weekdays import TimeParseError
 from projections.rooms.domain.limits import WEEK_TEXTS_MAX, WEEKS_MAX
 from projections.rooms.domain.meeting_times import Weeks, restrict_to_weeks, week_mask, week_ranges
 from projections.rooms.domain.periods import Times

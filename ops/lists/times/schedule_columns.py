@@ -8,7 +8,8 @@ from dataclasses import replace
 from itertools import islice
 from typing import Final
 
-from ops.lists.files.diagnostics import Diagnostic, Diagnostics
+from ops.diagnostic import Diagnostic
+from ops.lists.files.diagnostics import Diagnostics
 from ops.lists.request_rows import (
     CLASSROOMS,
     DATES,
@@ -22,7 +23,7 @@ from ops.lists.request_rows import (
     WEEKDAYS,
     WEEKS,
 )
-from ops.lists.tables.cells import parse_whole_number, word_set, words_in
+from ops.lists.tables.cells import parse_whole_number
 from ops.lists.tables.columns import (
     DAYS,
     FROM,
@@ -37,12 +38,13 @@ from ops.lists.tables.columns import (
     truncate_for_message,
 )
 from ops.lists.tables.table_detection import DetectedTable
-from ops.lists.times.calendar_names import fold_case, split_words
 from ops.lists.times.date_cells import RowDates
 from ops.lists.times.date_columns import are_mostly_datetimes
-from ops.lists.times.date_parser import is_serial_date, split_date_and_time
 from ops.lists.times.meeting_rows import RowTimesParser, weekdays_of
-from ops.lists.times.time_parser import (
+from ops.lists.times.weekday_columns import map_weekday_row
+from ops.times.calendar_names import fold_case, split_words
+from ops.times.date_parser import is_serial_date, split_date_and_time
+from ops.times.time_parser import (
     MeetingTimeParser,
     are_mostly_times,
     are_weekday_cells,
@@ -51,8 +53,8 @@ from ops.lists.times.time_parser import (
     mentions_time,
     starts_with_time,
 )
-from ops.lists.times.weekday_columns import map_weekday_row
-from ops.lists.times.weekdays import TimeParseError, weekdays_of_titles
+from ops.times.weekdays import TimeParseError, weekdays_of_titles
+from ops.words import word_set, words_in
 from projections.rooms.domain.meeting_times import (
     SLOT_MINUTES,
 )

@@ -10,11 +10,11 @@ from datetime import date, timedelta
 from itertools import islice
 from typing import Final
 
+from ops.diagnostic import Diagnostic
 from ops.lists.courses.roomless_rows import means_no_time
-from ops.lists.files.diagnostics import Diagnostic
 from ops.lists.list_options import ListOptions
 from ops.lists.request_rows import DATES, SECTIONS, WEEKDAYS
-from ops.lists.tables.cells import means_no, word_set, words_in
+from ops.lists.tables.cells import means_no
 from ops.lists.tables.columns import (
     DAYS,
     HOURS,
@@ -26,8 +26,9 @@ from ops.lists.tables.columns import (
 )
 from ops.lists.tables.table_detection import DetectedTable
 from ops.lists.times.date_columns import is_timestamp
-from ops.lists.times.date_parser import DateParser, split_date_range
-from ops.lists.times.time_parser import may_be_weekdays, mentions_time
+from ops.times.date_parser import DateParser, split_date_range
+from ops.times.time_parser import may_be_weekdays, mentions_time
+from ops.words import word_set, words_in
 from projections.rooms.domain.term_calendar import TermCalendar
 
 _SAMPLE_CELLS: Final = 100

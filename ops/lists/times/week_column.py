@@ -9,17 +9,18 @@ from datetime import date
 from functools import cache, cached_property
 from typing import Final, NamedTuple
 
-from ops.lists.files.diagnostics import Diagnostic
+from ops.diagnostic import Diagnostic
 from ops.lists.files.tables import Row
 from ops.lists.list_options import ListOptions
 from ops.lists.request_rows import SECTIONS, WEEKS
-from ops.lists.tables.cells import is_placeholder, words_in
+from ops.lists.tables.cells import is_placeholder
 from ops.lists.tables.columns import FROM, IGNORED, UNTIL, column_cells, field_for_title, truncate_for_message
 from ops.lists.tables.table_detection import DetectedTable
-from ops.lists.times.teaching_weeks import recess_names, recess_weeks, to_term_week
 from ops.lists.times.week_numbering import CALENDAR_WEEKS, TEACHING_WEEKS, TERM_WEEKS
-from ops.lists.times.week_parser import WeekNumbers, find_week_numbers, names_calendar_weeks, parse_week_numbers
-from ops.lists.times.weekdays import TimeParseError
+from ops.times.teaching_weeks import recess_names, recess_weeks, to_term_week
+from ops.times.week_parser import WeekNumbers, find_week_numbers, names_calendar_weeks, parse_week_numbers
+from ops.times.weekdays import TimeParseError
+from ops.words import words_in
 from projections.rooms.domain.limits import WEEKS_MAX
 from projections.rooms.domain.meeting_times import Weeks, week_mask, week_ranges
 from projections.rooms.domain.requested_dates import week_numbering_calendar

@@ -7,15 +7,17 @@ from itertools import product
 from typing import Final
 
 from es.name_validation import fold_for_search
-from ops.lists.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
+from ops.diagnostic import Diagnostic
+from ops.lists.files.diagnostics import Diagnostics, InvalidImportFile
 from ops.lists.files.tables import Row
 from ops.lists.request_rows import WEEKDAYS
-from ops.lists.tables.cells import means_no, words_in
+from ops.lists.tables.cells import means_no
 from ops.lists.tables.columns import DAYS, IGNORED, cell_at, cells_at
 from ops.lists.tables.table_detection import DetectedTable
-from ops.lists.times.calendar_names import BUILT_IN_DAYS
-from ops.lists.times.time_parser import MeetingTimeParser, are_mostly_times, are_weekday_cells
-from ops.lists.times.weekdays import FRIDAY, MONDAY, SUNDAY, TimeParseError
+from ops.times.calendar_names import BUILT_IN_DAYS
+from ops.times.time_parser import MeetingTimeParser, are_mostly_times, are_weekday_cells
+from ops.times.weekdays import FRIDAY, MONDAY, SUNDAY, TimeParseError
+from ops.words import words_in
 
 _WEEK: Final = len(WEEKDAYS)
 _NAMES: Final = {language: fold_for_search(days).split(",") for language, days in BUILT_IN_DAYS.items()}

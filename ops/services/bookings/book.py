@@ -24,10 +24,10 @@ from projections.rooms.domain.requirements import EVENTS_PROGRAM, DatedSpan, Req
 from projections.rooms.domain.taken_dates import Substitute
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
 lazy from nodes.rooms.configured_machine import configured_calendars
-lazy from ops.lists.times.time_parser import starts_with_time
 lazy from ops.services.bookings.term_choice import choose_term
 lazy from ops.services.terms.term_dates import find_term_calendar
 lazy from ops.services.terms.years import Year
+lazy from ops.times.time_parser import starts_with_time
 lazy from projections.rooms.history.store import RequestHistory
 
 

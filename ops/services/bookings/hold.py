@@ -5,7 +5,7 @@ from contextlib import suppress
 from es.errors import LogError
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
-from nodes.rooms.client.routing import configured_program_ids
+from nodes.rooms.clients.routing import configured_program_ids
 from nodes.rooms.principals import Principal
 from ops.errors import OperationError
 from ops.log.log_source import LogOutdated

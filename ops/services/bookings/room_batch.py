@@ -15,7 +15,7 @@ from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
 from nodes.config.today import wall_clock_us
 from nodes.rooms import principals
-from nodes.rooms.client.routing import build_booking
+from nodes.rooms.clients.routing import build_booking
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.messages import ProgramRequest
 from ops.config.time_zone import current_moment

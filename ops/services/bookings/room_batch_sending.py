@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 from enum import StrEnum
 
-from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.operator_client import correction_request
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.principals import principal
 from nodes.rooms.wire.messages import UNKNOWN, RegistrarAnswer, Res
 from ops.cluster.grants.model import GrantRefused

@@ -6,7 +6,7 @@ from uuid import NAMESPACE_OID, uuid5
 
 from es.name_validation import find_name_error
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.messages import UNKNOWN as UNKNOWN_STATUS
 from nodes.rooms.wire.messages import PlacementsRequest, RegistrarAnswer, Res

@@ -8,14 +8,14 @@ from typing import NamedTuple, Protocol
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.configured_machine import configured_calendars
 from ops.config.time_zone import today
-from ops.lists.times import single_date
-from ops.lists.times.weekdays import TimeParseError
 from ops.services.bookings.fields import BookingFields
 from ops.services.days import DayRange
 from ops.services.errors import InvalidInput
 from ops.services.plans import Note
 from ops.services.terms.term_dates import find_term_calendar
 from ops.services.terms.years import Year, years_for
+from ops.times import single_date
+from ops.times.weekdays import TimeParseError
 from projections.rooms.domain.requirements import DatedSpan
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.years import YEAR_LENGTH

@@ -20,10 +20,10 @@ from projections.rooms.domain.meeting_times import (
 )
 from projections.rooms.domain.requirements import DatedSpan, dated_span_text, parse_dated_span
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
-lazy from ops.lists.times import single_date
-lazy from ops.lists.times.single_date import has_dated_meetings
-lazy from ops.lists.times.time_parser import MeetingTimeParser
-lazy from ops.lists.times.weekdays import TimeParseError
+lazy from ops.times import single_date
+lazy from ops.times.single_date import has_dated_meetings
+lazy from ops.times.time_parser import MeetingTimeParser
+lazy from ops.times.weekdays import TimeParseError
 
 
 def parse_weeks(text: str | None) -> Weeks | None:

@@ -9,8 +9,9 @@ from es.name_validation import clean_text
 from ops.errors import USAGE, OperationError
 from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.files.tables import Row, read_candidate_tables, read_content
-from ops.lists.tables.cells import is_placeholder, word_set, words_in
+from ops.lists.tables.cells import is_placeholder
 from ops.text.formatting import printable_text
+from ops.words import word_set, words_in
 from projections.rooms.domain.accounts import account_of
 
 PEOPLE_MAX: Final = 5_000

@@ -7,10 +7,10 @@ from datetime import date
 from ops.lists.files.tables import DecodedFile
 from ops.lists.list_options import ANY_FACULTY
 from ops.lists.request_rows import WEEKS
-from ops.lists.times.teaching_weeks import recess_weeks
 from ops.lists.times.week_numbering import CALENDAR_WEEKS, TEACHING_WEEKS, WeekNumbering
 from ops.services.imports.list_reader import ReadOptions
 from ops.services.imports.row_matching import TermRequests
+from ops.times.teaching_weeks import recess_weeks
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.planning.imported_request import ImportedRequest
 

@@ -12,11 +12,11 @@ from uuid import uuid4
 from nodes.config.cluster import CURVE
 from nodes.keys.secret_keys import has_secret
 from nodes.rooms import principals
-from nodes.rooms.client.request_lists import request_list
-from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.auth_monitor import NOT_REACHED
 from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.clients.program_client import NOT_LET_IN
+from nodes.rooms.clients.request_lists import request_list
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.messages import (
     NOT_RETRIED,

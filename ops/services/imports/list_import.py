@@ -11,7 +11,7 @@ from typing import ClassVar, Final, NamedTuple
 
 from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.sender import Sender
 from ops.errors import OperationError
 from ops.lists.request_import import RequestImport
 from ops.services.bookings.new_requests import default_start_date

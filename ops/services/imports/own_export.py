@@ -13,9 +13,9 @@ from functools import partial
 from typing import Final, NamedTuple
 
 from ops.config.time_zone import today
+from ops.diagnostic import Diagnostic
 from ops.lists.courses.sections import SkippedRow
 from ops.lists.export_tables import ALLOCATION_TITLES, TIMETABLE_TITLES
-from ops.lists.files.diagnostics import Diagnostic
 from ops.lists.files.tables import Row, SourceRow, Table
 from ops.lists.files.workbook import HEADER_ROWS_MAX
 from ops.lists.request_import import RequestImport

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.wire.messages import FAILED, Receipt
 from ops.errors import UNREACHABLE
 from ops.lists.courses.named_rooms import RoomFinder

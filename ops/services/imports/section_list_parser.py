@@ -11,13 +11,14 @@ import msgspec
 from msgspec import UNSET, Meta, UnsetType
 
 from es.name_validation import TEXT_CHARS_MAX, clean_text, without_invisible
+from ops.diagnostic import Diagnostic
 from ops.lists.courses.accounts import read_accounts, with_instructors_of_rows
 from ops.lists.courses.details import fit_details_to_limits
 from ops.lists.courses.named_rooms import RoomFinder
 from ops.lists.courses.roomless_rows import means_no_room
 from ops.lists.courses.sections import SkippedRow
 from ops.lists.faculty_lookup import FacultyResolver
-from ops.lists.files.diagnostics import WARNINGS, Diagnostic, Diagnostics, InvalidImportFile
+from ops.lists.files.diagnostics import WARNINGS, Diagnostics, InvalidImportFile
 from ops.lists.files.tables import DecodedFile, Row, Table
 from ops.lists.files.workbook import ROWS_MAX
 from ops.lists.list_options import ListOptions, TermDetails
@@ -27,11 +28,11 @@ from ops.lists.request_rows import CROSS_LISTING, DATES, INSTRUCTOR
 from ops.lists.requests import read_list
 from ops.lists.stored_names import drop_characters, find_added_characters
 from ops.lists.tables.cells import is_placeholder
-from ops.lists.times.time_parser import mentions_time
 from ops.lists.times.week_numbering import TERM_WEEKS, WeekNumbering
 from ops.services.bookings.times import parse_dated_spans
 from ops.services.imports.room_division import BookedSections, RoomsByLine, RowPlace, find_room_division, should_divide
 from ops.services.json_types import INTEGER_MAX, Input
+from ops.times.time_parser import mentions_time
 from projections.rooms.domain.limits import DATES_MAX
 from projections.rooms.domain.name_matching import name_key
 from projections.rooms.domain.periods import Times

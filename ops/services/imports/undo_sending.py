@@ -5,7 +5,7 @@ from functools import partial
 from typing import NamedTuple
 from uuid import uuid4
 
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.principals import Principal, principal
 from nodes.rooms.wire.messages import UNKNOWN, DirectoryRequest, Receipt, RegistrarAnswer, Res
 from ops.cluster.grants.model import GrantRefused

@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
 
-from ops.lists.files.diagnostics import Diagnostic
+from ops.diagnostic import Diagnostic
 from ops.lists.files.tables import SourceRow, read_candidate_tables
 from ops.lists.request_import import RequestImport
 from ops.lists.request_rows import REQUEST_COLUMNS, SECTIONS

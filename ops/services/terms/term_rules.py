@@ -14,8 +14,8 @@ from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, Hours, fo
 from projections.rooms.domain.term_rules import EVERYONE, FACULTIES, OPERATORS, TermRules, matches_any_name
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.years import is_year
-lazy from ops.lists.times.time_parser import MeetingTimeParser
-lazy from ops.lists.times.weekdays import TimeParseError
+lazy from ops.times.time_parser import MeetingTimeParser
+lazy from ops.times.weekdays import TimeParseError
 
 _FIRST_RULES: Final = TermRules(lock_past=True)
 _END_AT_MIDNIGHT: Final = re.compile(

@@ -12,10 +12,10 @@ from starlette.exceptions import HTTPException
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
-from nodes.rooms.client.call import ServerAnswer
-from nodes.rooms.client.routing import SenderIdentity
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.call import ServerAnswer
 from nodes.rooms.clients.operator_client import Request
+from nodes.rooms.clients.routing import SenderIdentity
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.messages import (
     CorrectRequest,

@@ -5,7 +5,8 @@ from collections import OrderedDict
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
-from ops.lists.files.diagnostics import WARNINGS, Diagnostic
+from ops.diagnostic import Diagnostic
+from ops.lists.files.diagnostics import WARNINGS
 from ops.text.diagnostics import diagnostics_in_words
 from ops.text.translations import get_translations
 

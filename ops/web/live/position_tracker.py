@@ -11,8 +11,8 @@ from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.key_file import KeysError
 from nodes.process.loop import read_clock
-from nodes.rooms.client.call import PendingCall, ServerAnswer
-from nodes.rooms.client.position import NoPosition, new_question, position_in
+from nodes.rooms.clients.call import PendingCall, ServerAnswer
+from nodes.rooms.clients.position import NoPosition, new_question, position_in
 from nodes.rooms.outage_reasons import NO_PRIMARY
 from nodes.rooms.wire.messages import Receipt
 from ops.web.live.primary_link import BEHIND, LEVEL_WITHIN_US, PrimaryLink

@@ -10,8 +10,8 @@ from nodes.keys.key_file import KeysError
 from nodes.process.loop import read_clock
 from nodes.replication.heartbeat_format import ServerHeartbeat
 from nodes.rooms import principals
-from nodes.rooms.client.direct import DirectClient
 from nodes.rooms.client_metrics import FailoverWaits
+from nodes.rooms.clients.direct import DirectClient
 from nodes.rooms.outage_reasons import NO_PRIMARY
 
 LEVEL_WITHIN_US: Final = 5_000_000

@@ -25,7 +25,7 @@ from es.log.directory_lock import DirectoryLock
 from nodes.config.cluster import ClusterConfig
 from nodes.config.mail import MailConfig, split_sender
 from nodes.process.jobs import JobStatus
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.wire.messages import DirectoryRequest, RegistrarAnswer, Res
 from ops.cluster.sign_in_codes import web_directory
 from ops.config.directory import run_directory

@@ -19,12 +19,12 @@ from nodes.config.cluster import ClusterConfig
 from nodes.rooms.configured_machine import configured_calendars
 from ops.config import time_zone
 from ops.config.catalog_file import configured_catalog
-from ops.lists.times.single_date import has_dated_meetings
 from ops.services.terms.term_dates import find_term_calendar
 from ops.text.dates import requested_times_in_words
 from ops.text.placements import closure_in_words
 from ops.text.requests import room_counts_in_words
 from ops.text.translations import LANGUAGES, Translations, get_translations
+from ops.times.single_date import has_dated_meetings
 from ops.web.live.log_follower import HistoryUpdate, LogFollower
 from ops.web.live_updates import LiveUpdateHub
 from ops.web.server import translations_for

@@ -2,12 +2,12 @@
 
 from typing import NamedTuple
 
-from ops.lists.times.single_date import UnbookableDate, has_dated_meetings, parse_dates
-from ops.lists.times.time_parser import MeetingTimeParser
-from ops.lists.times.weekdays import TimeParseError
 from ops.text.dates import with_dates_in_words
 from ops.text.diagnostics import diagnostics_in_words
 from ops.text.translations import Translations
+from ops.times.single_date import UnbookableDate, has_dated_meetings, parse_dates
+from ops.times.time_parser import MeetingTimeParser
+from ops.times.weekdays import TimeParseError
 from projections.rooms.domain.meeting_times import Hours, Span, Weeks
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import DatedSpan, Requirements

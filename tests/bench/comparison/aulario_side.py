@@ -19,8 +19,8 @@ import zmq
 from es.replication.digests import SNAPSHOT_INTERVAL_US
 from nodes.config.cluster import ASYNC, ClusterConfig, FacultyConfig
 from nodes.rooms import principals
-from nodes.rooms.clients.concurrent_requests import RequestToSend
 from nodes.rooms.clients.faculty_connection import FacultyConnection
+from nodes.rooms.clients.request_to_send import RequestToSend
 from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.messages import ProgramRequest, Res
 from nodes.transport import sockets

@@ -21,7 +21,7 @@ SHORT_COMMAND = {*NEVER_NEEDED, "http.client", "ops.lists", "ops.cluster.launche
 NO_THREAD_POOL = {*SHORT_COMMAND, "concurrent.futures", "logging"}
 LOG_READER = {*NO_THREAD_POOL, "msgspec", "projections.rooms.state", "socket", "zmq"}
 LISTING = {*LOG_READER, "ops.text.effects", "projections.rooms.commands", "projections.rooms.queries.explanations"}
-OPERATOR_PATH = {"nodes.rooms.clients.operator_client", "nodes.rooms.client.direct", "projections.rooms.events"}
+OPERATOR_PATH = {"nodes.rooms.clients.operator_client", "nodes.rooms.clients.direct", "projections.rooms.events"}
 SERVER_SIDE = {"es.replication.messages", "lmdb", "nodes.transport.zap_handler", "projections.rooms.state"}
 NOT_NEEDED = {
     "allocations": LISTING,

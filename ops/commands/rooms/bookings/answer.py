@@ -6,8 +6,8 @@ from typing import Final
 
 import click
 
-from nodes.rooms.client.sender import Sender
-from nodes.rooms.clients.interrupts import interrupt_on_signals
+from nodes.process.interrupts import interrupt_on_signals
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.principals import OPERATOR, Principal
 from nodes.rooms.wire.messages import Res
 from ops.cluster.outage_advice import unreachable_cluster_advice

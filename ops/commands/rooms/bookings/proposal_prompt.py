@@ -6,8 +6,8 @@ import click
 
 from nodes.keys.secret_keys import has_secret
 from nodes.rooms import principals
-from nodes.rooms.client.routing import key_for_primary
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.routing import key_for_primary
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.messages import ProgramRequest, Res
 from ops.commands.log.command_log import local_log

@@ -13,11 +13,11 @@ import click
 
 from es.errors import LogError
 from nodes.config.cluster import ClusterConfig
+from nodes.process.interrupts import interrupt_on_signals
 from nodes.rooms import principals
-from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.auth_monitor import NOT_REACHED
-from nodes.rooms.clients.interrupts import interrupt_on_signals
 from nodes.rooms.clients.program_client import NOT_LET_IN, random_request
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.wire.messages import NOT_ACTIVE, NOT_RETRIED, UNKNOWN, ProgramRequest, Res
 from nodes.rooms.wire.schema import fields_of
 from ops.cluster.outage_advice import unreachable_cluster_advice

@@ -5,7 +5,7 @@ from uuid import uuid4
 
 import click
 
-from nodes.rooms.clients.interrupts import interruptible
+from nodes.process.interrupts import interruptible
 from nodes.rooms.wire.messages import ProgramRequest, Res
 from ops.commands.terminal.wrapping import echo
 from ops.text.formatting import printable_text

@@ -2,7 +2,7 @@
 
 import sys
 
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.messages import Res
 from ops.commands.log.command_log import local_log

@@ -6,8 +6,8 @@ from typing import Any, NoReturn
 
 import click
 
-from nodes.rooms.client.sender import Sender
-from nodes.rooms.clients.interrupts import interrupt_on_signals
+from nodes.process.interrupts import interrupt_on_signals
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.wire.messages import UNKNOWN, RegistrarAnswer, Res, TermChangeReply
 from nodes.rooms.wire.schema import fields_of
 from ops.commands.log.command_log import local_log

@@ -4,7 +4,7 @@ import sys
 
 import click
 
-from nodes.rooms.client.account import invoking_user_name
+from nodes.rooms.clients.account import invoking_user_name
 from ops.commands.log.command_log import local_log
 from ops.commands.rooms.catalog.correction_options import (
     CorrectionOptions,

@@ -6,9 +6,9 @@ from typing import Final
 
 from ops.config.command_lines import pasteable_option
 from ops.config.time_zone import today
+from ops.diagnostic import Diagnostic
 from ops.errors import OperationError
 from ops.lists.courses.rows_outside_term import RowsOutsideTerm
-from ops.lists.files.diagnostics import Diagnostic
 from ops.lists.request_import import RequestImport
 from ops.services.errors import InvalidInput
 from ops.services.imports.list_import import ListImport, find_file_error

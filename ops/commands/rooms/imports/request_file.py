@@ -13,8 +13,8 @@ from typing import Any, Final, NoReturn
 import click
 
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.client.sender import Sender
-from nodes.rooms.clients.interrupts import interrupt_on_signals
+from nodes.process.interrupts import interrupt_on_signals
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.messages import Receipt
 from ops.cluster.outage_advice import describe_outage

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 
 import click
 
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.principals import Principal
 from ops.commands.log.command_log import local_log
 from ops.commands.rooms.bookings.request_prompts import ask_yes_no

@@ -9,8 +9,8 @@ from ops.commands.rooms.imports.import_output import LANGUAGE
 from ops.commands.rooms.options.column_output import print_column_table, print_option_hints
 from ops.commands.rooms.options.import_files import without_warnings
 from ops.commands.terminal.wrapping import echo
+from ops.diagnostic import Diagnostic
 from ops.lists.answers.meanings import REQUEST_MEANINGS
-from ops.lists.files.diagnostics import Diagnostic
 from ops.lists.request_import import RequestImport
 from ops.lists.request_rows import ROLES
 from ops.text.formatting import printable_text

@@ -21,14 +21,10 @@ from ops.config.cluster_options import ClusterOptions
 from ops.config.command_lines import pasteable_option
 from ops.config.directory import FACULTIES, is_cluster_directory
 from ops.config.sample_faculties import sample_faculty_names
+from ops.diagnostic import Diagnostic
 from ops.errors import REFUSED, OperationError
 from ops.lists.answers.meanings import NOTHING, ROOM_MEANINGS, Answers, ValueMeaning
-from ops.lists.files.diagnostics import (
-    UNUSED_COLUMN_WARNINGS,
-    WARNINGS,
-    Diagnostic,
-    InvalidImportFile,
-)
+from ops.lists.files.diagnostics import UNUSED_COLUMN_WARNINGS, WARNINGS, InvalidImportFile
 from ops.lists.files.tables import read_content
 from ops.lists.room_types import LEFT_OUT
 from ops.lists.rooms import RoomImport, read_rooms

@@ -5,7 +5,7 @@ from contextlib import suppress
 
 from es.errors import LogError
 from nodes.config.cluster import ClusterConfig, ConfigError
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.configured_machine import configured_calendars
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.messages import OpenRequest, Res

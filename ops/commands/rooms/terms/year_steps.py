@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.messages import Receipt, Res
 from ops.commands.terminal.wrapping import echo

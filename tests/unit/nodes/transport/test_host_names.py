@@ -17,7 +17,7 @@ import aulario
 from nodes.process import host_names
 from nodes.process.loop import Loop
 from nodes.rooms import principals
-from nodes.rooms.client.position import ask_position
+from nodes.rooms.clients.position import ask_position
 from nodes.transport import sockets
 from nodes.transport.curve import OPEN
 from nodes.transport.exit_detector import ExitDetector

@@ -15,7 +15,7 @@ import pytest
 from nodes.keys.file_permissions import KeysUntrusted
 from nodes.keys.public_keys import add_to_allow_list, new_keys, public_directory, public_key_file_name, save_public_key
 from nodes.keys.secret_keys import load_secret
-from nodes.rooms.client.position import NoPosition, ask_position
+from nodes.rooms.clients.position import NoPosition, ask_position
 from nodes.rooms.principals import faculty, principal, server
 from ops.chat.bootstrap import create_and_allow_keys
 from ops.config.directory import config_in_force

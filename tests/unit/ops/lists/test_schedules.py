@@ -128,7 +128,7 @@ def test_one_column_per_weekday_layout_is_parsed_in_other_languages(titles):
 @pytest.mark.slow
 def test_english_and_spanish_files_do_not_load_babel():
     script = (
-        "import sys; from ops.lists.times.time_parser import MeetingTimeParser as Parser;"
+        "import sys; from ops.times.time_parser import MeetingTimeParser as Parser;"
         "Parser(['MWF 8-9', 'TR 8-9'], ['Days']); Parser(['LMi 8-10'], ['Horario']); Parser(['Di 8-10']);"
         "print('babel' in sys.modules); Parser(['środa 8-10']); print('babel' in sys.modules)"
     )

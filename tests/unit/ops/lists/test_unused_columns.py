@@ -7,7 +7,7 @@ from ops.lists.answers.meanings import Answers
 from ops.lists.files.diagnostics import WARNINGS, InvalidImportFile
 from ops.lists.list_options import ListOptions
 from ops.lists.requests import read_list
-from ops.lists.times.calendar_names import load_all_languages
+from ops.times.calendar_names import load_all_languages
 from projections.rooms.domain.meeting_times import format_hours_compactly
 from tests.unit.ops.lists.files import workbook
 from tests.unit.rooms.planning.campus import TERM

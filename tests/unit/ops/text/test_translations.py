@@ -6,7 +6,8 @@ from importlib import resources
 
 import pytest
 
-from ops.lists.files.diagnostics import TERMINAL_TEMPLATES, UNUSABLE_ANSWERS, WARNINGS, Diagnostic
+from ops.diagnostic import TERMINAL_TEMPLATES, Diagnostic
+from ops.lists.files.diagnostics import UNUSABLE_ANSWERS, WARNINGS
 from ops.text.translations import LANGUAGES, get_translations
 from projections.rooms.queries.room_status import STATES
 from tests.unit.ops.text.placeholders import fields

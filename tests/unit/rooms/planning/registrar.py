@@ -10,8 +10,8 @@ from uuid import uuid4
 
 from es.replication.fold import Fold
 from nodes.config.cluster import single_host_config
-from nodes.rooms.client.routing import SenderIdentity
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.routing import SenderIdentity
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.principals import faculty, principal
 from nodes.rooms.wire.messages import ProgramRequest, ReleaseRequest
 from ops.lists.list_options import ListOptions

@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 
 from nodes.rooms import principals
-from nodes.rooms.client.routing import SenderIdentity
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.routing import SenderIdentity
+from nodes.rooms.clients.sender import Sender
 from ops.lists.list_options import ListOptions
 from ops.lists.requests import read_list
 from ops.services.imports.list_import import ListImport

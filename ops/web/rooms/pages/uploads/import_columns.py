@@ -20,7 +20,7 @@ from ops.lists.rooms import RoomImport
 from ops.lists.tables.cells import parse_whole_number
 from ops.lists.tables.columns import ROOMS
 from ops.lists.tables.table_detection import ALL_SHEETS
-from ops.lists.times.durations import DURATION_MINUTES_MAX
+from ops.times.durations import DURATION_MINUTES_MAX
 from ops.web.actions.uploads import FileReview, Uploads
 from ops.web.rooms.pages.uploads.import_values import ANSWER_FIELDS, FileKind, build_column_form, read_answers
 from ops.web.routes import Access, PageRoute

@@ -15,8 +15,8 @@ from nodes.config.cluster import TimingConfig
 from nodes.keys.public_keys import add_to_allow_list, new_keys
 from nodes.keys.secret_keys import load_secret, save_secret
 from nodes.rooms import principals, wire
-from nodes.rooms.client.call import ROUND_US
 from nodes.rooms.clients.auth_monitor import NOT_REACHED
+from nodes.rooms.clients.call import ROUND_US
 from nodes.rooms.clients.operator_client import NoReply, ServerReply, ask_servers
 from nodes.rooms.clients.program_client import NOT_LET_IN
 from nodes.rooms.wire.messages import CloseRequest, Receipt, ReleaseRequest, Res, TermClosedReply

@@ -12,8 +12,8 @@ import zmq
 from nodes.config.cluster import single_host_config
 from nodes.rooms import wire
 from nodes.rooms.clients import ordered_requests
-from nodes.rooms.clients.concurrent_requests import ASKS_MAX, RequestToSend
 from nodes.rooms.clients.ordered_requests import ask_in_order
+from nodes.rooms.clients.request_to_send import ASKS_MAX, RequestToSend
 from nodes.rooms.wire.messages import ProgramRequest, Res
 from nodes.transport import sockets
 from nodes.transport.curve import OPEN

@@ -5,7 +5,7 @@ from uuid import uuid4
 
 import pytest
 
-from nodes.rooms.clients.concurrent_requests import RequestToSend
+from nodes.rooms.clients.request_to_send import RequestToSend
 from nodes.rooms.clients.send_queue import LOOKAHEAD, SendQueue
 from nodes.rooms.wire.messages import ProgramRequest
 from projections.rooms.domain.meeting_times import parse_meeting_times

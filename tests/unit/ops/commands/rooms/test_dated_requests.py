@@ -4,7 +4,7 @@ import shlex
 
 import pytest
 
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.wire.messages import ProgramRequest, Res
 from ops.commands.rooms.bookings import request as command
 from ops.services.bookings.submit import ignored_requirements_warning

@@ -14,8 +14,8 @@ from unicodedata import normalize
 import pytest
 
 from es.name_validation import TEXT_CHARS_MAX
-from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.program_client import NOT_LET_IN, NoAnswer
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.wire.messages import ProgramRequest, Receipt, Res
 from ops.commands.rooms.bookings.request import _connection_advice, _result_lines
 from ops.config.cluster_options import ClusterOptions
@@ -142,7 +142,7 @@ def test_signals_interrupt_only_while_the_command_waits(cluster: Path, monkeypat
         blocked_signals.update(signal.pthread_sigmask(signal.SIG_BLOCK, ()))
         return NoAnswer("t1", 1_500, 1)
 
-    monkeypatch.setattr("nodes.rooms.client.sender.ask", ask)
+    monkeypatch.setattr("nodes.rooms.clients.sender.ask", ask)
     Sender(config_in_force(cluster)).request_rooms(1, ProgramRequest("Física", 7, 2))
     assert blocked_signals >= {signal.SIGINT, signal.SIGTERM, signal.SIGHUP}
 

@@ -73,7 +73,7 @@ def test_request_needs_seats_and_no_room_counts(words, message):
 
 
 def test_interrupted_request_prints_a_working_retry():
-    with patch("nodes.rooms.client.sender.Sender.request_rooms", side_effect=KeyboardInterrupt):
+    with patch("nodes.rooms.clients.sender.Sender.request_rooms", side_effect=KeyboardInterrupt):
         [result] = run_command(*REQUEST, SPREAD, "--seats", 120, "-o", "json").rows
     assert run_command(*shlex.split(result["again"])[1:]).status == 0
     assert headcounts() == [120]

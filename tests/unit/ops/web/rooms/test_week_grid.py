@@ -2,9 +2,9 @@
 
 import pytest
 
-from ops.lists.times.time_parser import MeetingTimeParser
 from ops.text.meeting_times import hours_in_words, prevent_line_breaks
 from ops.text.translations import LANGUAGES, get_translations
+from ops.times.time_parser import MeetingTimeParser
 from ops.web.views.week_grid import GridBlock, build_grid_blocks, grid_extent_for
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import DAYS, parse_meeting_times

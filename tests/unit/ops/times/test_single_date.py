@@ -1,6 +1,6 @@
 import pytest
 
-from ops.lists.times.single_date import UnbookableDate, has_dated_meetings, parse_dates
+from ops.times.single_date import UnbookableDate, has_dated_meetings, parse_dates
 from projections.rooms.domain.term_calendar import TermCalendar
 
 YEAR = TermCalendar.from_plain("2026-08-31", "2027-05-18")

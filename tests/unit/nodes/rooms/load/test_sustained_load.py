@@ -6,7 +6,7 @@ import pytest
 
 from nodes.config.cluster import single_host_config
 from nodes.rooms import wire
-from nodes.rooms.clients.sustained_load import LoadRefused, SustainedLoad
+from nodes.rooms.load.sustained_load import LoadRefused, SustainedLoad
 from nodes.rooms.wire.messages import Res
 from nodes.transport import sockets
 from nodes.transport.curve import OPEN

@@ -2,8 +2,8 @@
 
 import pytest
 
-from ops.lists.times.time_parser import MeetingTimeParser
-from ops.lists.times.weekdays import TimeParseError
+from ops.times.time_parser import MeetingTimeParser
+from ops.times.weekdays import TimeParseError
 from projections.rooms.domain.meeting_times import format_hours_compactly, hour_texts, parse_meeting_times
 
 

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from nodes.config.cluster import LoggedSettings, single_host_config
-from nodes.rooms.client.routing import SenderIdentity, address, key_for_primary
+from nodes.rooms.clients.routing import SenderIdentity, address, key_for_primary
 from nodes.rooms.permissions import why_forbidden
 from nodes.rooms.principals import OPERATOR, REQUESTER, faculty, web
 from nodes.rooms.wire.messages import ReleaseRequest

@@ -23,8 +23,8 @@ from nodes.process.host_names import wait_for_addresses
 from nodes.process.loop import Loop, Socket, drain, read_clock
 from nodes.replication.heartbeat_format import NODE_TOPIC, decode_node_heartbeat
 from nodes.rooms import principals, wire
-from nodes.rooms.clients.result_journal import ResultJournal
 from nodes.rooms.key_provisioning import ensure_keys
+from nodes.rooms.load.result_journal import ResultJournal
 from nodes.rooms.wire.messages import NOT_RETRIED, UNKNOWN, ProgramRequest, Res
 from nodes.transport import sockets
 from nodes.transport.curve import security_of

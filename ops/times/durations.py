@@ -4,8 +4,8 @@ import re
 from typing import Final
 
 from es.name_validation import fold_for_search
-from ops.lists.tables.cells import word_set, words_in
-from ops.lists.times.weekdays import TimeParseError
+from ops.times.weekdays import TimeParseError
+from ops.words import word_set, words_in
 
 HOUR_WORDS: Final = "h hr hrs hour hours hora horas heure heures ore std stunde stunden"
 MINUTE_WORDS: Final = "min mins minute minutes minuto minutos minuten minuti"

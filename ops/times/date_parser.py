@@ -8,8 +8,8 @@ from datetime import date, timedelta
 from functools import lru_cache
 from typing import Final
 
-from ops.lists.times.calendar_names import fold_case, load_all_languages, split_words
-from ops.lists.times.weekdays import TimeParseError
+from ops.times.calendar_names import fold_case, load_all_languages, split_words
+from ops.times.weekdays import TimeParseError
 
 _NUMERIC: Final = re.compile(r"(?:\D+ )?(\d{4}|\d{1,2})(?:[-/.年년] ?)(\d{1,2})(?:[-/.月월] ?)(\d{4}|\d{1,2})[.日일]?")
 _MILITARY_RANGE: Final = re.compile(r"\d{3} ?- ?\d{3}")

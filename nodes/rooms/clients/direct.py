@@ -14,9 +14,9 @@ from nodes.process.histogram import LEG_BOUNDS_US, Histogram
 from nodes.process.loop import Socket, drain, read_clock
 from nodes.replication.heartbeat_format import NODE_TOPIC, ServerHeartbeat, decode_node_heartbeat
 from nodes.rooms import principals
-from nodes.rooms.client.call import PendingCall, ServerAnswer
-from nodes.rooms.client.connection import MAINTENANCE_US, PrimaryConnection
-from nodes.rooms.client.routing import build_acceptance, build_booking, configured_program_ids
+from nodes.rooms.clients.call import PendingCall, ServerAnswer
+from nodes.rooms.clients.connection import MAINTENANCE_US, PrimaryConnection
+from nodes.rooms.clients.routing import build_acceptance, build_booking, configured_program_ids
 from nodes.rooms.faculty.recent_latencies import RecentLatencies
 from nodes.rooms.outage_reasons import is_copy_shortage
 from nodes.rooms.wire.messages import UNKNOWN, ProgramRequest, Res

@@ -17,11 +17,11 @@ from urllib.parse import urlsplit
 from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import TimingConfig
 from nodes.process.host_names import is_lookup_pending
+from nodes.process.interrupts import defer_interrupts, interruptible
 from nodes.process.loop import Loop, read_clock
-from nodes.rooms.client.call import PendingCall, ServerAnswer
-from nodes.rooms.client.channel import Channel
-from nodes.rooms.client.server_link import ServerLink
-from nodes.rooms.clients.interrupts import defer_interrupts, interruptible
+from nodes.rooms.clients.call import PendingCall, ServerAnswer
+from nodes.rooms.clients.channel import Channel
+from nodes.rooms.clients.server_link import ServerLink
 from nodes.rooms.wire.messages import NOT_ACTIVE, Res, ServerRequest
 from nodes.transport import sockets
 from projections.rooms.commands import UNAVAILABLE

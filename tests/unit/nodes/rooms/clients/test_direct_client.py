@@ -12,11 +12,11 @@ from es.replication.replica import TOO_FEW_COPIES
 from nodes.config.cluster import NONE, TimingConfig, single_host_config
 from nodes.replication.heartbeat_format import ServerHeartbeat, encode_node_heartbeat
 from nodes.rooms import wire
-from nodes.rooms.client.call import PendingCall
-from nodes.rooms.client.direct import DirectClient
-from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.auth_monitor import NOT_REACHED
+from nodes.rooms.clients.call import PendingCall
+from nodes.rooms.clients.direct import DirectClient
 from nodes.rooms.clients.program_client import THERE_WITHIN_US
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.messages import ProgramRequest, Receipt, ReleaseRequest, Res
 from nodes.transport import sockets

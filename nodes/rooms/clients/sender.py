@@ -13,10 +13,13 @@ from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.keys.allow_list_watcher import AllowListWatcher
 from nodes.keys.key_file import KeysError
 from nodes.keys.public_keys import allowed_directory
+from nodes.process.interrupts import defer_interrupts
 from nodes.process.loop import read_clock
 from nodes.rooms import principals
-from nodes.rooms.client.account import invoking_user_name
-from nodes.rooms.client.routing import (
+from nodes.rooms.clients.account import invoking_user_name
+from nodes.rooms.clients.auth_monitor import NOT_REACHED
+from nodes.rooms.clients.program_client import NOT_LET_IN, AdaptiveTimeout, NoAnswer, ask
+from nodes.rooms.clients.routing import (
     SenderIdentity,
     address,
     build_acceptance,
@@ -24,9 +27,6 @@ from nodes.rooms.client.routing import (
     configured_program_ids,
     key_for_primary,
 )
-from nodes.rooms.clients.auth_monitor import NOT_REACHED
-from nodes.rooms.clients.interrupts import defer_interrupts
-from nodes.rooms.clients.program_client import NOT_LET_IN, AdaptiveTimeout, NoAnswer, ask
 from nodes.rooms.principals import OPERATOR, Principal
 from nodes.rooms.wire.messages import (
     UNKNOWN,
@@ -41,7 +41,7 @@ from nodes.transport.curve import CurveSecurity, NoSecurity, security_of
 from nodes.transport.encoding import Encoding
 from nodes.transport.sockets import context
 from projections.rooms.commands import UNAVAILABLE, Answer, Proposal, Reserve
-lazy from nodes.rooms.client.direct import DirectClient
+lazy from nodes.rooms.clients.direct import DirectClient
 
 ANSWER_SLACK_US: Final = 2_000_000
 """How much longer a program waits than its faculty's own timeout."""

@@ -7,10 +7,10 @@ from datetime import date, timedelta
 from itertools import pairwise
 from typing import Final, NamedTuple
 
-from ops.lists.times.calendar_names import fold_case, load_all_languages
-from ops.lists.times.date_parser import DateParser
-from ops.lists.times.time_parser import MeetingTimeParser
-from ops.lists.times.weekdays import TimeParseError
+from ops.times.calendar_names import fold_case, load_all_languages
+from ops.times.date_parser import DateParser
+from ops.times.time_parser import MeetingTimeParser
+from ops.times.weekdays import TimeParseError
 from projections.rooms.domain.limits import DATES_MAX
 from projections.rooms.domain.meeting_times import (
     DAYS,

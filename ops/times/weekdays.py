@@ -7,9 +7,9 @@ from functools import cached_property
 from typing import Final, NamedTuple
 
 from es.name_validation import fold_for_search
-from ops.lists.files.diagnostics import Diagnostic
-from ops.lists.tables.cells import word_set, words_in
-from ops.lists.times.calendar_names import BUILT_IN, Language, load_all_languages, split_words
+from ops.diagnostic import Diagnostic
+from ops.times.calendar_names import BUILT_IN, Language, load_all_languages, split_words
+from ops.words import word_set, words_in
 from projections.rooms.domain.meeting_times import DAYS
 
 MONDAY, FRIDAY, SUNDAY = 0, 4, 6

@@ -9,33 +9,22 @@ sockets would discard the handshakes in progress and add as many new ones, so th
 
 from collections import deque
 from collections.abc import Callable, Iterable
-from typing import Final, NamedTuple
 
 import zmq
 
 from es.replication.clock_reading import ClockReading
-from nodes.config.cluster import ClusterConfig, FacultyConfig
+from nodes.config.cluster import ClusterConfig
 from nodes.process.host_names import wait_for_addresses
 from nodes.process.loop import Loop, Socket, read_clock
 from nodes.rooms import principals
 from nodes.rooms.clients.program_client import AdaptiveTimeout, NoAnswer, ProgramReply, RequestRetryState
-from nodes.rooms.clients.result_journal import ResultJournal
-from nodes.rooms.wire.messages import NOT_RETRIED, UNKNOWN, ProgramRequest, Res
+from nodes.rooms.clients.request_to_send import ASKS_MAX, SLACK_US, RequestToSend
+from nodes.rooms.load.result_journal import ResultJournal
+from nodes.rooms.wire.messages import NOT_RETRIED, UNKNOWN, Res
 from nodes.transport import sockets
 from nodes.transport.sockets import Context, SocketSecurity
 from projections.rooms.commands import UNAVAILABLE
 from projections.rooms.history.latency import DEFINITE, FinalReply
-
-ASKS_MAX: Final = 3
-SLACK_US: Final = 2_000_000
-"""The margin that a program's maximum timeout adds to the faculty's reply deadline."""
-
-
-class RequestToSend(NamedTuple):
-    """A request that a client will send, and the faculty to send it to."""
-
-    faculty: FacultyConfig
-    request: ProgramRequest
 
 
 def run_concurrently(

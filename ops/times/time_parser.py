@@ -10,8 +10,8 @@ from itertools import compress
 from typing import Final
 
 from es.name_validation import fold_for_search
-from ops.lists.times.calendar_names import BUILT_IN_DAYS, fold_case
-from ops.lists.times.weekdays import FRIDAY, TimeParseError, WeekdayParser, languages_of_titles
+from ops.times.calendar_names import BUILT_IN_DAYS, fold_case
+from ops.times.weekdays import FRIDAY, TimeParseError, WeekdayParser, languages_of_titles
 from projections.rooms.domain.limits import MEETINGS_MAX
 from projections.rooms.domain.meeting_times import (
     DAYS,

@@ -13,7 +13,8 @@ import zmq
 from nodes.config.cluster import ClusterConfig, single_host_config
 from nodes.process.loop import Socket
 from nodes.rooms import wire
-from nodes.rooms.clients.concurrent_requests import ASKS_MAX, RequestToSend, run_concurrently
+from nodes.rooms.clients.request_to_send import ASKS_MAX, RequestToSend
+from nodes.rooms.load.concurrent_requests import run_concurrently
 from nodes.rooms.wire.messages import ProgramRequest, Res
 from nodes.transport import sockets
 from nodes.transport.curve import OPEN

@@ -7,7 +7,7 @@ from itertools import pairwise
 from typing import Final, NamedTuple
 
 from es.name_validation import fold_for_search
-from ops.lists.times.weekdays import TimeParseError
+from ops.times.weekdays import TimeParseError
 from projections.rooms.domain.limits import WEEKS_MAX
 from projections.rooms.domain.meeting_times import Weeks, week_mask
 

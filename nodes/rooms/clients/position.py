@@ -9,8 +9,8 @@ from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.keys.allow_list import AllowList
 from nodes.keys.key_file import KeysError
 from nodes.rooms import principals
-from nodes.rooms.client.call import ServerAnswer
-from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.call import ServerAnswer
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.wire.messages import PositionRequest, Receipt, Res
 from projections.rooms.commands import BAD_FIELD
 

@@ -10,9 +10,9 @@ from typing import Any
 import pytest
 import zmq
 
+from nodes.process.interrupts import SIGNALS, defer_interrupts, interruptible
 from nodes.process.loop import Socket
 from nodes.rooms import principals
-from nodes.rooms.clients.interrupts import SIGNALS, defer_interrupts, interruptible
 from nodes.rooms.clients.operator_client import ask_servers
 from nodes.rooms.clients.program_client import AdaptiveTimeout, ask
 from nodes.rooms.wire.messages import ProgramRequest, ReleaseRequest
@@ -103,7 +103,7 @@ def test_signal_mask_is_restored_after_the_block(signal_number: signal.Signals) 
 
 SIGNALED_PROGRAM = """
 import os, signal, time
-from nodes.rooms.clients.interrupts import interrupt_on_signals
+from nodes.process.interrupts import interrupt_on_signals
 
 def terminate(*_):
     signal.raise_signal(signal.SIGTERM)

@@ -3,10 +3,10 @@
 from collections.abc import Callable, Iterable
 
 from nodes.rooms import principals
-from nodes.rooms.client.call import ROUND_US, PendingCall, ServerAnswer
-from nodes.rooms.client.server_link import ServerLink
 from nodes.rooms.clients.auth_monitor import REFUSED_US, not_reached_result
+from nodes.rooms.clients.call import ROUND_US, PendingCall, ServerAnswer
 from nodes.rooms.clients.program_client import NOT_LET_IN, THERE_WITHIN_US
+from nodes.rooms.clients.server_link import ServerLink
 from nodes.rooms.outage_reasons import NO_ACTIVE_SERVER, is_copy_shortage
 from nodes.rooms.wire.messages import NOT_ACTIVE, NOT_RETRIED, Res, ServerRequest
 from nodes.rooms.wire.older_releases import too_old_refusal

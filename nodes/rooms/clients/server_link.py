@@ -8,8 +8,8 @@ import zmq
 from es.replication.clock_reading import ClockReading
 from nodes.process.loop import Loop, Socket, drain
 from nodes.rooms import principals, wire
-from nodes.rooms.client.call import PendingCall, ServerAnswer
 from nodes.rooms.clients.auth_monitor import AuthMonitor
+from nodes.rooms.clients.call import PendingCall, ServerAnswer
 from nodes.rooms.wire.messages import DroppedMessage, InvalidMessage, Res, ServerRequest
 from nodes.transport import sockets
 from nodes.transport.encoding import ARRAY_NODES_MAX, Encoding, pack_payloads

@@ -9,14 +9,14 @@ from queue import SimpleQueue
 from typing import Final
 
 from nodes.config.cluster import ASYNC, FacultyConfig
+from nodes.process.interrupts import defer_interrupts, interruptible
 from nodes.rooms import principals
-from nodes.rooms.client.direct import DirectClient, Submission
-from nodes.rooms.client.routing import address
-from nodes.rooms.client.sender import Sender
-from nodes.rooms.clients.concurrent_requests import RequestToSend
-from nodes.rooms.clients.interrupts import defer_interrupts, interruptible
+from nodes.rooms.clients.direct import DirectClient, Submission
 from nodes.rooms.clients.ordered_requests import ask_in_order
+from nodes.rooms.clients.request_to_send import RequestToSend
+from nodes.rooms.clients.routing import address
 from nodes.rooms.clients.send_queue import SendQueue
+from nodes.rooms.clients.sender import Sender
 from nodes.rooms.wire.messages import ProgramRequest, Res
 from nodes.transport.sockets import context
 from projections.rooms.domain.requirements import ANY

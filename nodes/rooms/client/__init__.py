@@ -1,1 +1,0 @@
-"""The one path on which commands, pages, the API, imports and mail send. Start with `sender.Sender`."""

@@ -1,0 +1,1 @@
+"""Load generators for drills, reports and benchmarks."""

@@ -1,0 +1,1 @@
+"""Parse the days, times, dates and weeks that people write in forms, arguments and lists."""
