@@ -16,7 +16,6 @@ from projections.rooms.domain.meeting_times import Hours, Span, Weeks
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import ANY, Assignments, DatedSpan, NamedTexts, Requirements
 from projections.rooms.domain.taken_dates import Substitute
-from projections.rooms.domain.tuple_compatibility import added_fields
 
 ACCEPTED: Final = "ACCEPTED"
 DENIED: Final = "DENIED"
@@ -87,18 +86,6 @@ class DetailedReason(str):
         return reason
 
 
-@added_fields(
-    "planned",
-    "accept",
-    later=[
-        ("planned_only",),
-        ("attribution", "default_term", "by_name"),
-        ("over_capacity",),
-        ("also_planned",),
-        ("elsewhere",),
-        ("local_id",),
-    ],
-)
 class Reserve(NamedTuple):
     """Ask the server to propose rooms and hold them until the faculty answers.
 
@@ -163,7 +150,6 @@ _identifying_fields: Final = attrgetter(
 )
 
 
-@added_fields("attribution", later=[("reason",)])
 class Answer(NamedTuple):
     """Accept or reject proposed rooms. Without `faculty_id`, the transaction id must be unique across faculties.
 
@@ -177,7 +163,6 @@ class Answer(NamedTuple):
     reason: str = ""
 
 
-@added_fields("since", "first", "by_import", later=[("attribution", "since_minute"), ("at", "is_undo"), ("read_seq",)])
 class Release(NamedTuple):
     """Release confirmed rooms (requirement A12). `reason` is required unless the actor is the faculty itself.
 
@@ -204,7 +189,6 @@ class Release(NamedTuple):
     read_seq: int = 0
 
 
-@added_fields("at")
 class Reinstate(NamedTuple):
     """Reverse event `released_seq`, with which an import released an allocation, if its rooms are still free.
 
@@ -220,7 +204,6 @@ class Reinstate(NamedTuple):
     at: tuple[Period, ...] | None = None
 
 
-@added_fields("attribution")
 class CloseTerm(NamedTuple):
     """Close a term, ending its holds and discarding its transactions.
 
@@ -232,7 +215,6 @@ class CloseTerm(NamedTuple):
     attribution: Attribution | None = None
 
 
-@added_fields("keeps_allocations", later=[("attribution",)])
 class OpenTerm(NamedTuple):
     """Open a term with these rooms, or replace the rooms of an open term.
 
@@ -261,7 +243,6 @@ class Change(NamedTuple):
     to: str | None
 
 
-@added_fields("attribution", later=[("read_seq",)])
 class Correct(NamedTuple):
     """Move, close and reopen rooms of an open term in one atomic step."""
 
@@ -296,21 +277,6 @@ class PlacementChange(NamedTuple):
         return Change(self.faculty_id, self.transaction_id, self.room, self.to) if is_simple else self
 
 
-@added_fields(
-    "first",
-    "last",
-    "dates",
-    "cancels",
-    "skips_breaks",
-    "details",
-    "origin",
-    "schedule",
-    "since",
-    "term_start",
-    "cancelled",
-    "earlier_seats",
-    later=[("restores", "needs", "name", "series"), ("accounts",), ("assignments",), ("unplaced",)],
-)
 class Amendment(NamedTuple):
     """Change a confirmed request on the dates of its correction. None keeps a value; others are as in `Requirements`.
 
@@ -375,7 +341,6 @@ class RoomPeriod(NamedTuple):
     weeks: Weeks = 0
 
 
-@added_fields("since", "first", "last", "dismisses", later=[("attribution", "since_minute"), ("read_seq",)])
 class CorrectPlacements(NamedTuple):
     """A `Correct` that can be limited to dates and hours, and can amend requests.
 
@@ -421,7 +386,6 @@ class CorrectPlacements(NamedTuple):
         return is_whole and not (has_days or self.amendments or self.allow_unplaced or self.closures or self.dismisses)
 
 
-@added_fields("attribution")
 class SetTermDates(NamedTuple):
     """Set or change the dates of a term, opening it if necessary. Dates are YYYY-MM-DD; None keeps a date.
 
@@ -438,7 +402,6 @@ class SetTermDates(NamedTuple):
     attribution: Attribution | None = None
 
 
-@added_fields("published", "longest_hours", "days_ahead")
 class SetTermRules(NamedTuple):
     """Set or change the rules of a term (`term_rules.TermRules`), opening it if necessary. None keeps a value."""
 
@@ -492,7 +455,6 @@ class Days(NamedTuple):
     last: str = ""
 
 
-@added_fields("days")
 class Proposal(NamedTuple):
     """Rooms that the server offers for a request and holds until `deadline_us`.
 

@@ -10,10 +10,9 @@ from typing import Any, Final, NamedTuple
 from es.codec import LogEntry, new_tuple
 from es.machine import Event
 from projections.rooms.domain.attribution import Attribution
-from projections.rooms.domain.event_declarations import DECLARATIONS
+from projections.rooms.domain.event_declarations import DECLARATIONS, lowest_version
 from projections.rooms.domain.moment import Moment
-from projections.rooms.domain.tuple_compatibility import all_fields
-from projections.rooms.events import SYSTEM_ACTOR, TYPES, Amended, Corrected, Moved, Record, is_operator
+from projections.rooms.events import SYSTEM_ACTOR, TYPES, Corrected, Moved, Record, is_operator
 
 _OLDER_LENGTHS: Final = {name: DECLARATIONS[record_type].older_lengths for name, record_type in TYPES.items()}
 
@@ -34,17 +33,11 @@ _STAMP_FIELDS_MIN: Final = 3
 _NOT_ATTRIBUTED: Final = frozenset(name for name in TYPES if not DECLARATIONS[TYPES[name]].is_attributed)
 
 ADDED: Final[dict[tuple[str, int], tuple[Any, ...]]] = {
-    (name, version): tuple(TYPES[name]._field_defaults[field] for field in TYPES[name]._fields[length:])
-    for name, lengths in _OLDER_LENGTHS.items()
-    for version, length in enumerate(lengths, start=1)
+    (name, version): defaults
+    for name, record_type in TYPES.items()
+    for version, defaults in enumerate(DECLARATIONS[record_type].added_defaults, start=1)
 }
 """The default values of the fields added after each (event type, version)."""
-
-_OLDER_VERSIONS: Final = {
-    name: [(version, length, ADDED[name, version]) for version, length in enumerate(lengths, start=1)]
-    for name, lengths in _OLDER_LENGTHS.items()
-    if lengths
-}
 
 STORED_FORMS: Final = {
     (name, offset + version): (offset > 0, ADDED.get((name, version), ()))
@@ -76,30 +69,27 @@ def event_of(record: Record, actor: str, request_id: str | bytes) -> Event:
 
     This keeps the log readable by older releases, which halt at a version that they do not know.
     """
-    name = type(record).__name__
-    if name in _OLDER_VERSIONS:
-        values = all_fields(record)
-        for version, length, added_defaults in _OLDER_VERSIONS[name]:
-            if values[length:] == added_defaults:
-                return new_tuple(Event, (name, version, actor, request_id, values[:length]))
-    return new_tuple(Event, (name, VERSIONS[name], actor, request_id, record))
+    version, fields = lowest_version(record)
+    return new_tuple(Event, (type(record).__name__, version, actor, request_id, fields))
 
 
 def correction_event(record: Corrected, actor: str, request_id: str | bytes) -> Event:
     """Wrap a correction like `event_of`, but in a later version if the lowest does not allow one of its items."""
+    amended_fields = {name for amendment in record.amendments for name, _ in amendment.extra}
+    stored_amendments: tuple[Any, ...] = tuple(amendment.to_stored() for amendment in record.amendments)
+    record = record._replace(amendments=stored_amendments)
     event = event_of(record, actor, request_id)
-    amended_fields = {name for amendment in record.amendments for name, _ in Amended(*amendment).extra}
     if amended_fields & {"needs", "name", "series", "accounts", "assignments"}:
-        return Event(Corrected.__name__, 4, actor, request_id, all_fields(record))
+        return Event(Corrected.__name__, 4, actor, request_id, record)
     if amended_fields:
-        return Event(Corrected.__name__, 3, actor, request_id, all_fields(record))
+        return Event(Corrected.__name__, 3, actor, request_id, record)
     by_operator = is_operator(actor)
     is_plain = all(
         len(change) == len(Moved._fields) and (by_operator or change.to is None) for change in record.changes
     )
     if is_plain or event.version > 1:
         return event
-    return Event(Corrected.__name__, 2, actor, request_id, all_fields(record)[: _OLDER_LENGTHS["Corrected"][1]])
+    return Event(Corrected.__name__, 2, actor, request_id, record[: _OLDER_LENGTHS["Corrected"][1]])
 
 
 class Stamp(NamedTuple):
@@ -190,8 +180,3 @@ def moment_of(event: Event | LogEntry) -> Moment | None:
         return None
     day, minute = event.body[-1][:2]
     return Moment(date.fromisoformat(day), minute)
-
-
-def stored_fields(record: Record) -> tuple[Any, ...]:
-    """Return an event's fields for storage, omitting trailing fields of newer versions that have default values."""
-    return tuple(event_of(record, "", "").body)

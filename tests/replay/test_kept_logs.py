@@ -11,7 +11,6 @@ from ops.commands.log import event_summaries
 from projections.rooms.audit.checker import check_rooms
 from projections.rooms.domain.questions import Question
 from projections.rooms.domain.series import Series
-from projections.rooms.domain.tuple_compatibility import all_fields
 from projections.rooms.event_encoding import ATTRIBUTED
 from projections.rooms.events import NAME, TYPES
 from projections.rooms.history.export import EventExporter
@@ -55,7 +54,7 @@ def test_every_way_of_upcasting_appends_only_the_defaults_of_later_fields(name: 
         fields = entry.body[:-1] if entry.version > ATTRIBUTED else entry.body
         later_fields = record_type._fields[len(fields) :]
         expected = (*fields, *(record_type._field_defaults[field] for field in later_fields))
-        assert all_fields(record_of(entry)) == expected
+        assert record_of(entry) == expected
         assert UPCASTER.to_latest_version(entry.type, entry.version, entry.body) == expected
 
 

@@ -98,7 +98,7 @@ def from_tagged_tuple(tagged_message: tuple[Any, ...]) -> Any:
     """Rebuild a message from the output of `to_tagged_tuple`."""
     tag, *fields = tagged_message
     for index, rebuild in _NESTED_FIELDS[tag]:
-        if index < len(fields) and isinstance(fields[index], tuple):  # a message may leave out its added fields
+        if isinstance(fields[index], tuple):
             fields[index] = rebuild(fields[index])
     return _TAGS[tag](*fields)
 

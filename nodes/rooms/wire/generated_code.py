@@ -5,11 +5,10 @@ the declarations, never data from a message.
 """
 
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from typing import Any, Final, NamedTuple
 
 from msgspec import convert, defstruct
-
-from projections.rooms.domain.tuple_compatibility import tuple_builder
 
 REQUIRED: Final[Any] = sentinel("REQUIRED")
 """The default that marks a field as required."""
@@ -44,7 +43,7 @@ def generate_reader(kind: type[Any], steps: Sequence[ReadStep]) -> Callable[[Map
             value_1 = read_1(fields['recibo']) if 'recibo' in fields else default_1
             return build((simple.status, value_1))
     """
-    namespace: dict[str, Any] = {"convert": convert, "build": tuple_builder(kind)}
+    namespace: dict[str, Any] = {"convert": convert, "build": partial(tuple.__new__, kind)}
     values = [f"default_{position}" for position in range(len(kind._fields))]
     namespace.update(zip(values, map(kind._field_defaults.get, kind._fields), strict=True))
     simple_fields: list[Any] = []
@@ -79,8 +78,6 @@ def generate_writer(type_tag: str | None, steps: Sequence[WriteStep], length: in
     first_items = [] if type_tag is None else [f"'tipo': {type_tag!r}"]
     lines: list[str] = []
     for number, (name, positions, default, write) in enumerate(steps):
-        if positions.start >= length:
-            continue
         namespace[f"write_{number}"], namespace[f"default_{number}"] = write, default
         attribute = f"({', '.join(f'value_{position}' for position in positions)})"
         value = attribute if write is None else f"write_{number}({attribute})"

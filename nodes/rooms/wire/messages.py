@@ -33,7 +33,6 @@ from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.taken_dates import Substitute
-from projections.rooms.domain.tuple_compatibility import added_fields
 
 UNKNOWN: Final = "UNKNOWN"
 STATUSES: Final = (ACCEPTED, DENIED, CANCELED, INVALID, UNAVAILABLE, UNKNOWN)
@@ -58,9 +57,6 @@ FORBIDDEN: Final = "FORBIDDEN"
 """The code of INVALID for a request that the client's key is not authorized to make."""
 
 
-@added_fields(
-    "planned", later=[("planned_only",), ("attribution",), ("over_capacity",), ("also_planned",), ("elsewhere",)]
-)
 class ProgramRequest(NamedTuple):
     """A program's request to its faculty.
 
@@ -98,7 +94,6 @@ class Receipt(NamedTuple):
     copies: int
 
 
-@added_fields("days")
 class Res(NamedTuple):
     """The result of a transaction as sent to clients (wire type RES).
 
@@ -122,7 +117,6 @@ class Res(NamedTuple):
     days: Days | None = None
 
 
-@added_fields("since", "first", "by_import", later=[("attribution", "since_minute"), ("at", "is_undo"), ("read_seq",)])
 class ReleaseRequest(NamedTuple):
     """A request to release a transaction's confirmed rooms (wire type LIB).
 
@@ -142,7 +136,6 @@ class ReleaseRequest(NamedTuple):
     read_seq: int = 0
 
 
-@added_fields("at")
 class ReinstateRequest(NamedTuple):
     """A request to reverse an import's release (wire type REI). See `projections.rooms.commands.Reinstate`."""
 
@@ -154,7 +147,6 @@ class ReinstateRequest(NamedTuple):
     at: tuple[Period, ...] | None = None
 
 
-@added_fields("attribution")
 class CloseRequest(NamedTuple):
     """A request to close a term (wire type CIE). Its transaction id only matches the reply to it, and is not stored."""
 
@@ -174,7 +166,6 @@ class TermClosedReply(NamedTuple):
     receipt: Receipt
 
 
-@added_fields("keeps_allocations", later=[("attribution",)])
 class OpenRequest(NamedTuple):
     """A request to open a term with these rooms, or to replace the rooms of an open term (wire type ABR).
 
@@ -189,7 +180,6 @@ class OpenRequest(NamedTuple):
     attribution: Attribution | None = None
 
 
-@added_fields("attribution", later=[("read_seq",)])
 class CorrectRequest(NamedTuple):
     """A request to move, release, close or reopen rooms of a term (wire type CAM).
 
@@ -206,7 +196,6 @@ class CorrectRequest(NamedTuple):
     read_seq: int = 0
 
 
-@added_fields("since", "first", "last", "dismisses", later=[("attribution", "since_minute"), ("read_seq",)])
 class PlacementsRequest(NamedTuple):
     """A correction that can be limited to dates and hours, and can amend requests (wire type COR).
 
@@ -234,7 +223,6 @@ class PlacementsRequest(NamedTuple):
     read_seq: int = 0
 
 
-@added_fields("attribution")
 class DatesRequest(NamedTuple):
     """A request to set the dates of a term (wire type FEC). See `projections.rooms.commands.SetTermDates`."""
 
@@ -247,7 +235,6 @@ class DatesRequest(NamedTuple):
     attribution: Attribution | None = None
 
 
-@added_fields("published", "longest_hours", "days_ahead")
 class RulesRequest(NamedTuple):
     """A request to set the rules of a term (wire type REG). See `projections.rooms.commands.SetTermRules`."""
 
@@ -267,7 +254,6 @@ class RulesRequest(NamedTuple):
     days_ahead: int | None = None
 
 
-@added_fields("days")
 class TermChangeReply(NamedTuple):
     """The reply to a successful request to open, date or correct a term (wire type HEC).
 

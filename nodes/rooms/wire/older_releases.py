@@ -24,6 +24,7 @@ from projections.rooms.decisions.field_validation import format_field_name
 from projections.rooms.domain.requirements import ANY, WHOLE_TERM, Requirements
 
 _OLDER_AMENDMENT_FIELDS: Final = Amendment._fields.index("first")
+_DEFAULTS: Final = Amendment(0, "")[_OLDER_AMENDMENT_FIELDS:]
 
 _OLDER_REFUSALS: Final = ("tipo: must be SOL", f"{format_field_name('horario')}: must be at most")
 """How older releases refuse an unknown type tag, and a map in `horario`."""
@@ -41,7 +42,9 @@ def needs_new_release(request: AnyMessage) -> bool:
         case ReinstateRequest():
             return request.at is not None
         case PlacementsRequest():
-            has_new_amendments = any(len(amendment) > _OLDER_AMENDMENT_FIELDS for amendment in request.amendments)
+            has_new_amendments = any(
+                amendment[_OLDER_AMENDMENT_FIELDS:] != _DEFAULTS for amendment in request.amendments
+            )
             return bool(request.first or request.last or request.dismisses or has_new_amendments)
     return False
 

@@ -7,7 +7,6 @@ from nodes.rooms.wire.messages import Res
 from ops.text.translations import Translations
 from projections.rooms.commands import ACCEPTED, DENIED, Result
 from projections.rooms.domain.taken_dates import Substitute, without_meetings_elsewhere
-from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.planning.imported_request import ImportedRequest
@@ -18,7 +17,6 @@ IGNORED_DATES: Final = "ignored_dates"
 """The cause of a mismatch if a faculty or server does not know `Reserve.elsewhere`."""
 
 
-@added_fields("elsewhere")
 class PreviewMismatch(NamedTuple):
     """An imported request whose result differs from the preview."""
 
@@ -46,7 +44,7 @@ class MismatchCause(NamedTuple):
 
 def find_mismatch_cause(history: RequestHistory, mismatch: PreviewMismatch) -> MismatchCause:
     """Examine the previewed rooms as they were just before the request was decided."""
-    request, previewed_result, actual_result, planned_room_id = mismatch[:4]
+    request, previewed_result, actual_result, planned_room_id, _ = mismatch
     if actual_result.status not in (ACCEPTED, DENIED):
         return MismatchCause("refused", detail=actual_result.reason or actual_result.status)
     if not (bookings := history.bookings_with_id(request.transaction_id, request.faculty_id)):

@@ -15,14 +15,12 @@ from projections.rooms.audit.checked_calendar import DAY, SLOT_MINUTES, times_of
 from projections.rooms.audit.client_observations import Transaction, format_transaction
 from projections.rooms.audit.dated_occupancy import DatedOccupancy
 from projections.rooms.domain.name_matching import normalize_name
-from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.event_encoding import Stamp
 
 _ADMITTED_ROLES: Final = {"operators": (), "faculties": ("faculty",), "everyone": ("faculty", "requester")}
 _REQUESTS_A_DAY: Final = 100
 
 
-@added_fields("format_level")
 class RuledEvent(NamedTuple):
     """An event of a term with rules. `is_coordinator` is whether its person or token may answer for the faculty."""
 

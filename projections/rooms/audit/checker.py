@@ -430,7 +430,9 @@ class RoomsChecker:
             term = self._term_by_transaction[transaction]
         if kind is events.Reserved:
             request = (
-                record[_REQUEST_START:] if entry.version <= 5 else self._check_dated_request(term, transaction, record)
+                record[_REQUEST_START:-1]
+                if entry.version <= 5
+                else self._check_dated_request(term, transaction, record)
             )
             self._apply_reservation(term, transaction, record, request, batch.ts_us + record.hold_ms * 1_000)
         elif kind is events.Denied:

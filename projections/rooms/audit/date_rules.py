@@ -36,7 +36,7 @@ def find_date_problem(request: Requirements, term_calendar: CheckedCalendar | No
 def _find_pattern_problem(
     hours: tuple[int, ...], weeks: int, date_values: tuple[Any, ...], term_calendar: CheckedCalendar | None
 ) -> str | None:
-    date_fields = dict(zip(Requirements._fields[_DATE_FIELDS], date_values, strict=False))
+    date_fields = dict(zip(Requirements._fields[_DATE_FIELDS], date_values, strict=True))
     request = Requirements(hours=hours, weeks=weeks, **date_fields)
     if problem := find_malformed_dates(request):
         return problem

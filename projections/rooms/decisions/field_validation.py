@@ -240,7 +240,7 @@ def _are_valid_names(names: Sequence[str], count_max: int) -> bool:
 
 
 def _find_bad_extended_field(requirements: Requirements) -> str | None:
-    for name, value in zip(_LATER_FIELDS, requirements[FLAT_FIELDS:], strict=False):
+    for name, value in zip(_LATER_FIELDS, requirements[FLAT_FIELDS:], strict=True):
         if value and name in _LATER_FIELD_CHECKS and not _LATER_FIELD_CHECKS[name](value):
             return name_on_wire(name)
     return None

@@ -10,10 +10,8 @@ from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.placements import times_by_overlap_count, unchanged_meetings, whole_meetings
 from projections.rooms.domain.predecessors import Predecessors, find_predecessors, successors_of
 from projections.rooms.domain.requested_dates import spans_outside
-from projections.rooms.domain.tuple_compatibility import added_fields
 
 
-@added_fields("is_optional")
 class MissingRoom(NamedTuple):
     """`is_optional` means that the meetings lacked this room before, so the change succeeds without it."""
 

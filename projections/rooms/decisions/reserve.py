@@ -438,7 +438,7 @@ def _propose_or_deny(
             classrooms=selection.classrooms,
             labs=selection.labs,
             mobile=selection.mobile,
-            **dict(zip(_REQUIREMENT_FIELDS, events.requirement_fields(requirements), strict=False)),
+            **dict(zip(_REQUIREMENT_FIELDS, events.requirement_fields(requirements), strict=True)),
         )
         new_events.append(event_of(reserved_event, actor, request_id))
         names = catalog.names

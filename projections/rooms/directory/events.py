@@ -11,8 +11,7 @@ from projections.rooms.directory.format_levels import (
     TABLES_LEVEL,
 )
 from projections.rooms.directory.grants import Grant
-from projections.rooms.domain.event_declarations import event_type
-from projections.rooms.domain.tuple_compatibility import added_fields
+from projections.rooms.domain.event_declarations import event_type, stored_fields
 
 
 @event_type()
@@ -85,7 +84,6 @@ class TimeZoneChosen(NamedTuple):
 
 
 @event_type(older_lengths=(3, 4), levels=(DIRECTORY_LEVEL, MOMENTS_LEVEL, SIXTH_LEVEL))
-@added_fields("digest", later=[("file_sha256",)])
 class ImportStarted(NamedTuple):
     """An import began. It supersedes the earlier imports of this term that share a faculty with it.
 
@@ -101,7 +99,6 @@ class ImportStarted(NamedTuple):
 
 
 @event_type(older_lengths=(4, 6), levels=(POSITIONS_LEVEL, SETTINGS_LEVEL, TABLES_LEVEL))
-@added_fields("titles", "lists_exams", later=[("tables",)])
 class ImportAnswersSaved(NamedTuple):
     """These faculties' lists with the header whose digest is `header` are read with these answers from now on.
 
@@ -246,6 +243,5 @@ def public_fields(record: DirectoryEvent) -> dict[str, Any]:
             "machine": grant.machine,
             "expires_us": grant.expires_us,
         }
-    # `zip` leaves out the added fields that an older event lacks.
-    fields = zip(record._fields, record, strict=False)
+    fields = zip(record._fields, stored_fields(record), strict=False)
     return {name: value for name, value in fields if name not in ("session_hash", "subject_hash")}

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from projections.rooms.directory.events import ImportAnswersSaved
+from projections.rooms.domain.event_declarations import stored_fields
 
 MEANINGS_MAX: Final = 800
 TITLES_MAX: Final = 2_000
@@ -26,7 +27,7 @@ def has_answers(record: ImportAnswersSaved | None) -> bool:
 
 def are_within_limits(record: ImportAnswersSaved) -> bool:
     has_few_items = len(record.meanings) <= MEANINGS_MAX and len(record.titles) <= TITLES_MAX
-    return has_few_items and len(json.dumps(record)) <= ANSWERS_BYTES_MAX
+    return has_few_items and len(json.dumps(stored_fields(record))) <= ANSWERS_BYTES_MAX
 
 
 def with_saved_answers(records: Sequence[ImportAnswersSaved], new: ImportAnswersSaved) -> list[ImportAnswersSaved]:

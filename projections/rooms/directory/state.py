@@ -19,6 +19,7 @@ from projections.rooms.directory.grants import FEED, LINK, Grant
 from projections.rooms.directory.import_answers import with_saved_answers
 from projections.rooms.directory.people import Person, ends_with_removal
 from projections.rooms.domain.accounts import account_of
+from projections.rooms.domain.event_declarations import stored_fields
 
 SUPERSEDED_IMPORTS_MAX: Final = 10_000
 """The number of superseded imports that are remembered. An import that is older than these has long ended."""
@@ -280,7 +281,7 @@ class Directory:
         """Omit unused fields at the end, because servers compare the data's digest with that of older releases."""
         mail = tuple(self.mail_position or ()), self.mail_lease_end_us
         people = tuple(map(tuple, self.people.values()))
-        answers = tuple(map(tuple, self.import_answers))
+        answers = tuple(map(stored_fields, self.import_answers))
         zones = self.time_zone, tuple(self.earlier_time_zones)
         if self.pending_erasures or self.first_session_generation:
             erasures = tuple(self.pending_erasures.items()), self.first_session_generation

@@ -9,10 +9,8 @@ from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.domain.requested_dates import has_past_meeting, span_on_date, stated_range
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, Occurrence, TermCalendar, parse_date, requested_times
-from projections.rooms.domain.tuple_compatibility import added_fields
 
 
-@added_fields("now")
 class DateScope(NamedTuple):
     """The times to which a change applies, and their first and last day if they have one.
 

@@ -16,7 +16,6 @@ from projections.rooms.domain.placements import Placements, unchanged_meetings
 from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.domain.requirements import Requirements, display_name
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
-from projections.rooms.domain.tuple_compatibility import added_fields
 
 
 class BookingState(NamedTuple):
@@ -83,7 +82,6 @@ class RoomChange(NamedTuple):
     when: DatedTimes
 
 
-@added_fields("past", later=[("unseated",)])
 class BookingEffect(NamedTuple):
     """What an operation does to one booking. A meeting that gets another time is both removed and added.
 

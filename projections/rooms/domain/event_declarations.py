@@ -1,11 +1,13 @@
-"""The decorator with which an event class declares how it is stored."""
+"""The decorator with which an event class declares how it is stored, and the versions that follow from it."""
 
 from collections.abc import Callable, Sequence
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 
 class EventDeclaration(NamedTuple):
     older_lengths: tuple[int, ...]
+    added_defaults: tuple[tuple[Any, ...], ...]
+    """For each older version, the defaults of the fields that it lacks."""
     levels: tuple[int, ...]
     is_attributed: bool
 
@@ -24,14 +26,35 @@ def event_type[T](
     is_attributed  false for an event that only defines names for later events. It records no person and no moment.
     """
     version_count = len(older_lengths) + 1
-    declaration = EventDeclaration(tuple(older_lengths), tuple(levels) or (0,) * version_count, is_attributed)
-    assert len(declaration.levels) == version_count, "each version needs a format level"
+    version_levels = tuple(levels) or (0,) * version_count
+    assert len(version_levels) == version_count, "each version needs a format level"
 
     def declare(record_type: type[T]) -> type[T]:
-        DECLARATIONS[record_type] = declaration
+        added_defaults = tuple(_defaults_after(record_type, length) for length in older_lengths)
+        DECLARATIONS[record_type] = EventDeclaration(
+            tuple(older_lengths), added_defaults, version_levels, is_attributed
+        )
         return record_type
 
     return declare
+
+
+def _defaults_after(record_type: Any, length: int) -> tuple[Any, ...]:
+    return tuple(record_type._field_defaults[name] for name in record_type._fields[length:])
+
+
+def lowest_version(record: tuple[Any, ...]) -> tuple[int, tuple[Any, ...]]:
+    """Return the lowest version of an event that can represent it, and its fields in that version."""
+    lengths, added_defaults, _, _ = DECLARATIONS[type(record)]
+    for index, length in enumerate(lengths):
+        if record[length:] == added_defaults[index]:
+            return index + 1, record[:length]
+    return len(lengths) + 1, record
+
+
+def stored_fields(record: tuple[Any, ...]) -> tuple[Any, ...]:
+    """Return an event's fields in its lowest version, so that a later version changes no snapshot or digest."""
+    return lowest_version(record)[1]
 
 
 def required_level(record_type: type, version: int = 1) -> int:

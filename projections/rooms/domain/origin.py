@@ -21,7 +21,6 @@ from projections.rooms.domain.requirements import (
     dated_span_text,
     parse_dated_span,
 )
-from projections.rooms.domain.tuple_compatibility import added_fields
 
 _DETAIL: Final = "#"
 """Precedes a detail's name in the stored form."""
@@ -39,12 +38,6 @@ QUESTION, PERSONAL_DIGESTS, ANSWER = QUESTION_KEYS = "question", "question_diges
 """The keys under which a `Question` is stored."""
 
 
-@added_fields(
-    "name",
-    "room",
-    "room_counts",
-    later=[("accounts",), ("meanings", "sources"), ("rooms_kept",), ("question", "is_unfinished")],
-)
 class Origin(NamedTuple):
     """The key and the values of a row, as of its last import. It is stored as `Requirements.origin`.
 

@@ -41,7 +41,6 @@ from projections.rooms.domain.term_calendar import (
     requested_times,
     times_within_term,
 )
-from projections.rooms.domain.tuple_compatibility import all_fields
 
 _STATED_FIELDS: Final = ("hours", "weeks", "skips_breaks", "since", "first", "last", "dates", "term_start")
 """The fields of `Requirements` from which its meetings follow."""
@@ -57,7 +56,7 @@ def resolve_dates(requirements: Requirements, calendar: TermCalendar | None) -> 
     """
     if not requirements.has_extended_fields:
         return requirements
-    changes = _fields_changed_by_dates(_time_values(all_fields(requirements)), calendar)
+    changes = _fields_changed_by_dates(_time_values(requirements), calendar)
     return requirements._replace(**changes) if changes else requirements
 
 

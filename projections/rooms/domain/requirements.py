@@ -21,7 +21,6 @@ from projections.rooms.domain.meeting_times import (
     week_texts,
 )
 from projections.rooms.domain.term_calendar import parse_date
-from projections.rooms.domain.tuple_compatibility import added_fields, all_fields
 lazy from es.machine import UnknownEvent
 
 NO_SUCH_ROOM: Final = "NO_SUCH_ROOM"
@@ -54,13 +53,7 @@ class InstructorPeriod(NamedTuple):
 Assignments: TypeAlias = tuple[tuple[str, Hours, Weeks], ...]
 """The stored form of some `InstructorPeriod`s."""
 
-_DATED_FIELDS: Final = (
-    "details", "skips_breaks", "schedule", "since", "first", "last", "dates", "term_start", "cancelled",
-    "earlier_seats", "origin",
-)  # fmt: skip
 
-
-@added_fields("also", later=[_DATED_FIELDS, ("name", "series"), ("accounts",), ("assignments",)])
 class Requirements(NamedTuple):
     """The requirements for each room of a request, and when the rooms are needed. Dates are YYYY-MM-DD.
 
@@ -123,7 +116,7 @@ class Requirements(NamedTuple):
     def to_message_fields(self) -> dict[str, Any]:
         """Return the non-empty fields as a dict, with times and dates formatted as in messages."""
         fields = {}
-        for name, value in compress(zip(self._fields, self, strict=False), self):
+        for name, value in compress(zip(self._fields, self, strict=True), self):
             fields[name] = _MESSAGE_FORMATS[name](value) if name in _MESSAGE_FORMATS else value
         return fields
 
@@ -133,22 +126,20 @@ class Requirements(NamedTuple):
         Appending a field to the class therefore changes no stored bytes, digest or id. At least `shortest` fields are
         kept, and the first seven are omitted only in the groups in which releases added them.
         """
-        end = len(self)
-        while end > shortest and self[end - 1] == _DEFAULTS[end - 1]:
-            end -= 1
-        return self[: _STORED_LENGTHS[end]]
+        end = len(bytes(map(bool, self)).rstrip(b"\0"))  # every default is false
+        return self[: _STORED_LENGTHS[max(end, shortest)]]
 
     @staticmethod
     def from_stored(values: tuple[Any, ...]) -> Requirements:
         """Reverse `to_stored`. Raises UnknownEvent for fields of a newer release, which must not be ignored."""
         if len(values) > len(_DEFAULTS):
             raise UnknownEvent(f"a request has {len(values)} fields; this release supports {len(_DEFAULTS)}")
-        return Requirements(*values)
+        return tuple.__new__(Requirements, (*values, *_DEFAULTS[len(values) :]))
 
     @property
     def has_extended_fields(self) -> bool:
         """Whether any field after `also` is set, which needs version 6 of `Reserved` and `Denied`."""
-        return len(self) > FLAT_FIELDS
+        return any(self[FLAT_FIELDS:])
 
     @property
     def identity(self) -> tuple[Any, ...]:
@@ -163,8 +154,7 @@ class Requirements(NamedTuple):
     @property
     def times(self) -> Hours:
         """The exact meetings: their weekly times combined with the term weeks in which each takes place."""
-        # A slice of `skips_breaks` and `schedule` is several times faster than the attributes of added fields.
-        if not any(self[_SKIPS_BREAKS_INDEX : _SKIPS_BREAKS_INDEX + 2]):
+        if not (self.skips_breaks or self.schedule):
             return restrict_to_weeks(self.hours, self.weeks)
         if self.schedule or (self.hours and self.weeks):
             return hours_from_spans(
@@ -227,8 +217,6 @@ OLDER_LENGTHS: Final = 0, 3, 5, 6, 7
 FLAT_FIELDS: Final = OLDER_LENGTHS[-1]
 """The number of fields that those events store one by one. Version 6 stores all further ones in one tuple."""
 
-_SKIPS_BREAKS_INDEX: Final = Requirements._fields.index("skips_breaks")
-
 _MESSAGE_FORMATS: Final[dict[str, Callable[[Any], Any]]] = {
     "hours": hour_texts,
     "weeks": week_texts,
@@ -243,7 +231,7 @@ _MESSAGE_FORMATS: Final[dict[str, Callable[[Any], Any]]] = {
     ],
 }
 
-_DEFAULTS: Final = all_fields(ANY)
+_DEFAULTS: Final = tuple(ANY)
 _STORED_LENGTHS: Final = [
     min((length for length in OLDER_LENGTHS if length >= end), default=end) for end in range(len(_DEFAULTS) + 1)
 ]

@@ -15,7 +15,6 @@ from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
 from projections.rooms.domain.term_calendar import Break, Occurrence, TermCalendar
-from projections.rooms.domain.tuple_compatibility import added_fields
 
 OPERATOR_ROLE: Final = "operator"
 FACULTY_ROLE: Final = "faculty"
@@ -101,7 +100,6 @@ class RuleViolation(NamedTuple):
         return VIOLATION_TEXTS[self.rule].format(**values)
 
 
-@added_fields("published", "longest_hours", "days_ahead")
 class TermRules(NamedTuple):
     """The rules of a term. Operators are exempt, faculties obey the first three, and requesters obey all.
 
@@ -138,6 +136,11 @@ class TermRules(NamedTuple):
     @property
     def is_being_prepared(self) -> bool:
         return not self.is_published
+
+    def to_stored(self) -> tuple[Any, ...]:
+        """Return the fields that `TermRulesSet` stores: those from `published` on only if one of them is set."""
+        end = self._fields.index("published")
+        return self[:end] if self[end:] == TermRules()[end:] else tuple(self)
 
     def to_json_fields(self) -> dict[str, Any]:
         lists = {"request_rooms": list(self.request_rooms), "without_approval": list(self.without_approval)}

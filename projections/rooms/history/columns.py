@@ -21,6 +21,7 @@ from projections.rooms import events
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.catalog import Catalog, CatalogRows
+from projections.rooms.domain.event_declarations import stored_fields
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.moment import Moment, log_time_in
 from projections.rooms.domain.periods import Times
@@ -188,10 +189,10 @@ class RequestColumns:
     def to_plain(self) -> Plain:
         """Return the state as plain data for a snapshot."""
         later_fields = (
-            tuple(self.dated_releases.items()),
+            tuple((row, stored_fields(release)) for row, release in self.dated_releases.items()),
             tuple(sorted(self.unsatisfiable)),
             tuple(self.dismissed.items()),
-            tuple((row, tuple(reinstatements)) for row, reinstatements in self.reinstatements.items()),
+            tuple((row, tuple(map(Reinstatement.to_plain, each))) for row, each in self.reinstatements.items()),
             tuple((row, tuple(seqs)) for row, seqs in self._undone_dismissals.items()),
         )
         other_values = (tuple(getattr(self, name).values) for name in _INTERNED)

@@ -150,7 +150,7 @@ class EventExporter:
                 term = self._name_and_catalog_by_term[record.number][0]
                 rules = TermRules(**{field: getattr(record, field) for field in TermRules._fields})
                 # An event of version 1 has only the first fields.
-                return {"term": term, **dict(list(rules.to_json_fields().items())[: len(rules)])}
+                return {"term": term, **dict(list(rules.to_json_fields().items())[: len(rules.to_stored())])}
             case events.Corrected():
                 return self._correction_body(record)
             case events.TermClosed():

@@ -80,7 +80,7 @@ class ParameterTable(Sequence[RequestParameters]):
             self._decoded_parameters[index] = None
 
     def _term_to_plain(self, term: str) -> Any:
-        return tuple(parameters for _, parameters in self.parameters_of_term(term))
+        return tuple(parameters.to_plain() for _, parameters in self.parameters_of_term(term))
 
     def _load(self, term: str, plain_term: Any) -> None:
         for index, fields in zip(self._indexes_by_term[term], plain_term, strict=True):

@@ -8,10 +8,11 @@ from bisect import bisect_right
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from functools import lru_cache
 from operator import itemgetter
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from es.codec import Plain
 from projections.rooms.domain.catalog import Catalog, positions_in
+from projections.rooms.domain.event_declarations import stored_fields
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.placements import Placements
@@ -28,6 +29,10 @@ class Requester(NamedTuple):
     program: str
 
 
+_SNAPSHOT_LENGTHS: Final = 6, 7, 18, 20
+"""A snapshot pads `Requirements` to one of these numbers of fields if it can. Its digest depends on that."""
+
+
 class RequestParameters(NamedTuple):
     """The details of a request, and the policy that decided it.
 
@@ -41,6 +46,13 @@ class RequestParameters(NamedTuple):
     policy: int
     hold_ms: int
     fit: Requirements | None
+
+    def to_plain(self) -> Plain:
+        if self.fit is None:
+            return self
+        stored_length = len(self.fit.to_stored())
+        length = next((length for length in _SNAPSHOT_LENGTHS if length >= stored_length), stored_length)
+        return (*self[:-1], self.fit[:length])
 
     @classmethod
     def from_plain(cls, *fields: Any) -> RequestParameters:
@@ -76,6 +88,9 @@ class Reinstatement(NamedTuple):
     released_seq: int
     release: ReleaseRecord
     dated_release: Released
+
+    def to_plain(self) -> Plain:
+        return (*self[:-1], stored_fields(self.dated_release))
 
     @classmethod
     def from_plain(cls, plain: Any) -> Reinstatement:

@@ -36,8 +36,11 @@ class RuleRecords:
         return ROLES[self._roles[index]] if is_recorded else None
 
     def to_plain(self) -> Plain:
+        rules_by_term = []
+        for term, changes in self.rules.items():
+            rules_by_term.append((term, tuple((seq, rules.to_stored()) for seq, rules in changes)))
         return (
-            tuple((term, tuple(changes)) for term, changes in self.rules.items()),
+            tuple(rules_by_term),
             tuple(self.owners.items()),
             tuple(self.rejections.items()),
             self._role_seqs.tobytes(),

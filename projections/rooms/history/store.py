@@ -131,7 +131,8 @@ class RequestHistory(HistoryLookups):
                 name = self._term_names[record.number]
                 rules = TermRules(**{field: getattr(record, field) for field in TermRules._fields})
                 self.rule_records.rules.setdefault(name, []).append((self.seq, rules))
-                return self._add_event_summary(entry, {"term": name, **dict(zip(rules._fields, rules, strict=False))})
+                stored_rules = dict(zip(rules._fields, rules.to_stored(), strict=False))
+                return self._add_event_summary(entry, {"term": name, **stored_rules})
             case events.Corrected():
                 return self._add_event_summary(entry, self._apply_correction(record))
             case events.TermClosed():

@@ -14,7 +14,6 @@ from projections.rooms.domain.effects import BookingEffect, effect_between, sort
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.transaction_ids import request_id_of
-from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.events import Rejected
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.state.write_model import WriteModel
@@ -28,7 +27,6 @@ class RejectedRequest(NamedTuple):
     owner: str
 
 
-@added_fields("rejected_requests")
 class ChangePreview(NamedTuple):
     """The reply that a command would get, and its effect on each booking that it changes or names."""
 

@@ -4,18 +4,9 @@ from collections.abc import Collection
 from typing import NamedTuple
 
 from projections.rooms.domain.questions import Question
-from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.planning.term_bookings import ImportHistory
 
 
-@added_fields(
-    "since",
-    "list_name",
-    "adopts",
-    "overruled",
-    "releases_missing",
-    later=[("is_past_locked",), ("over_capacity",), ("spread",), ("answers",)],
-)
 class ImportOptions(NamedTuple):
     """The user's choices for an import.
 
@@ -67,14 +58,6 @@ class RoomlessSection(NamedTuple):
     crn: str = ""
 
 
-@added_fields(
-    "is_operator",
-    later=[
-        ("keeps_rooms", "follows_steps", "releasable", "exported"),
-        ("roomless_sections",),
-        ("continued_id", "books_around_dates"),
-    ],
-)
 class ListContext(NamedTuple):
     """What the sender knows about a list and its term.
 

@@ -6,7 +6,6 @@ from projections.rooms.domain.headcount import headcount_as_seats, with_headcoun
 from projections.rooms.domain.meeting_times import Hours, Weeks, is_weekly
 from projections.rooms.domain.origin import Origin, short_digest
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
-from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.planning.row_dates import is_short_event
 
 CALENDAR_DATES: Final = "calendar_dates"
@@ -15,19 +14,6 @@ CALENDAR_DATES: Final = "calendar_dates"
 _ROW_ID_CHARS_MAX: Final = 64
 
 
-@added_fields(
-    "row_id",
-    "stated",
-    "members",
-    later=[
-        ("room", "keeps_room"),
-        ("meanings", "sources"),
-        ("former_keys",),
-        ("is_spread",),
-        ("has_crn", "member_ids"),
-        ("former_times",),
-    ],
-)
 class ImportedRequest(NamedTuple):
     """A request read from an import file.
 

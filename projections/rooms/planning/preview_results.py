@@ -14,7 +14,6 @@ from projections.rooms.domain.questions import Question
 from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
 from projections.rooms.domain.taken_dates import Substitute, TakenDate
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
-from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.planning.import_check import Violation
 from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.planning.imported_request import ImportedRequest
@@ -42,27 +41,6 @@ class RowQuestion(NamedTuple):
     question: Question
 
 
-@added_fields(
-    "seq",
-    "changes",
-    "conflict",
-    "corrections",
-    "postponed",
-    "hand_bookings",
-    "times",
-    "other_lists",
-    later=[
-        ("effects", "exceptions", "is_room_unsuitable", "has_other_room"),
-        ("small_room_seats", "is_over_capacity"),
-        ("held_room",),
-        ("is_room_a_lab",),
-        ("clashes",),
-        ("unseated",),
-        ("violation",),
-        ("elsewhere", "usual_room", "taken_dates", "unplaced", "nearly_free_room"),
-        ("question", "is_kept", "is_replaced_in_part", "is_dismissed", "is_returning", "unbooked"),
-    ],
-)
 class PreviewRow(NamedTuple):
     """The previewed result of one imported request.
 
@@ -219,21 +197,6 @@ class UnlistedMember(NamedTuple):
     is_removed: bool
 
 
-@added_fields(
-    "missing",
-    "unlisted",
-    "unclear",
-    "seq",
-    later=[
-        ("room_changes",),
-        ("continuable",),
-        ("steps", "missing_members"),
-        ("crowded_count",),
-        ("listed_crowded_count",),
-        ("held_back", "rows_at_risk"),
-        ("questions", "unfinished"),
-    ],
-)
 class ListPreview(NamedTuple):
     """The previewed result of a whole import, and the steps that produce it.
 

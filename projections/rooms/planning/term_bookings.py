@@ -14,7 +14,6 @@ from projections.rooms.domain.periods import NEVER, Times, union
 from projections.rooms.domain.requirements import Requirements, display_name, shown_program
 from projections.rooms.domain.term_calendar import Occurrence, times_within_term
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
-from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.planning.booking_kinds import is_exam_booking, may_be_tests
 from projections.rooms.planning.import_ids import TransactionIds, derive_next_id
 from projections.rooms.planning.imported_request import ImportedRequest
@@ -43,17 +42,6 @@ class RoomSources(NamedTuple):
     is_outgrown: bool = False
 
 
-@added_fields(
-    "moved",
-    "undone",
-    later=[
-        ("continuable",),
-        ("over_capacity",),
-        ("room_sources", "cancelled_dates"),
-        ("unseated",),
-        ("void_answers", "edited", "last_states"),
-    ],
-)
 class ImportHistory(NamedTuple):
     """What only the history knows about a term's requests, each named by the event that confirmed or denied it.
 

@@ -15,7 +15,6 @@ from projections.rooms.domain.requested_dates import is_single_date
 from projections.rooms.domain.requirements import Requirements, display_name
 from projections.rooms.domain.shared_rooms import translate_room_mask
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
-from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.overview import terms_on
@@ -40,7 +39,6 @@ class MeetingChange(NamedTuple):
     rooms: tuple[str, ...] = ()
 
 
-@added_fields("owner")
 class ScheduledMeeting(NamedTuple):
     """A meeting on one date, with times in minutes since midnight.
 
@@ -73,7 +71,6 @@ class ScheduledMeeting(NamedTuple):
         return self.room is not None and 0 < self.room.seats < self.requirements.seats_on(self.day)
 
 
-@added_fields("term")
 class ScheduledClosure(NamedTuple):
     """The part of a closure that falls on one date. `term` is the term in which the closure is stored."""
 

@@ -28,7 +28,6 @@ from projections.rooms.domain.meeting_times import (
 from projections.rooms.domain.requested_dates import spans_overlapping
 from projections.rooms.domain.requirements import ANY, Requirements, allocation_requirements, section_name
 from projections.rooms.domain.term_calendar import requested_times
-from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.events import OVER_CAPACITY
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.records import OccupiedRoom, RequestParameters
@@ -61,7 +60,6 @@ OTHERS_MAX: Final = 20
 LOOKED_AT_MAX: Final = 1_000
 
 
-@added_fields("term", later=[("new_name",)])
 class BlockingRequest(NamedTuple):
     """A request that occupied a room.
 
@@ -188,7 +186,6 @@ def _occupant_sort_key(occupant: BlockingRequest) -> tuple[Hours, int]:
     return occupant.hours, occupant.request
 
 
-@added_fields("is_planned", later=[("is_over_capacity",), ("seats",), ("has_taken_dates",)])
 class ResultExplanation(NamedTuple):
     """The explanation of a result: the rooms that were requested, free and granted.
 

@@ -20,7 +20,6 @@ from projections.rooms.domain.partial_undo import without_changes_during
 from projections.rooms.domain.periods import ALWAYS, NEVER, Period, Times
 from projections.rooms.domain.placements import Placements
 from projections.rooms.domain.term_calendar import InvalidDates, Occurrence
-from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CONFIRMED, DENIED, RELEASED
 from projections.rooms.history.store import RequestHistory
@@ -55,7 +54,6 @@ class Obstacle(StrEnum):
     MEETINGS_ENDED = "meetings_ended"
 
 
-@added_fields("at", "past", "kept")
 class ImportChange(NamedTuple):
     """One change of an import that has not been undone.
 
@@ -85,7 +83,6 @@ class ImportChange(NamedTuple):
     kept: tuple[Occurrence, ...] = ()
 
 
-@added_fields("needs_upgrade")
 class ImportChanges(NamedTuple):
     """The changes that are left to undo. `first_seq` is the import's first event.
 

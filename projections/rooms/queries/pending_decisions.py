@@ -16,7 +16,6 @@ from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
 from projections.rooms.domain.placements import whole_meetings
 from projections.rooms.domain.requested_dates import seats_during, times_by_enrollment
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CONFIRMED, DENIED, RELEASED
 from projections.rooms.history.store import RequestHistory
@@ -39,13 +38,6 @@ REMOVED_PERSON: Final = "removed_person"
 KINDS: Final = (NO_ROOM, SOME_DATES, OVER_CAPACITY, CLOSED_ROOM, COLLISION, REMOVED_PERSON)
 
 
-@added_fields(
-    "granted",
-    "is_unsatisfiable",
-    "other_term",
-    "other_name",
-    later=[("free_rooms",), ("removed_account",), ("unseated",), ("has_free_dates",)],
-)
 class PendingSection(NamedTuple):
     """A section that needs a room, a larger one, one that no other term uses, or a removed person's successor.
 

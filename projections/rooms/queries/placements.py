@@ -18,7 +18,6 @@ from projections.rooms.domain.placements import (
 from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.domain.requirements import ANY, Requirements, display_name
 from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CONFIRMED
 from projections.rooms.history.store import RequestHistory
@@ -26,7 +25,6 @@ from projections.rooms.queries.upcoming import upcoming_placements, upcoming_tim
 lazy from projections.rooms.commands import PlacementChange
 
 
-@added_fields("released_seq")
 class PlacedSection(NamedTuple):
     """A confirmed request with its current requirements and placements. Tables, pages and feeds all show this.
 

@@ -16,7 +16,6 @@ from projections.rooms.domain.requested_dates import is_single_date, resolve_dat
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.taken_dates import TakenDate, may_have_taken_dates
 from projections.rooms.domain.term_calendar import InvalidDates, Occurrence
-from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.columns import CONFIRMED, HELD
 from projections.rooms.history.records import OccupiedRoom
 from projections.rooms.history.store import RequestHistory
@@ -68,7 +67,6 @@ class RemedyKind(StrEnum):
     NEARLY_FREE = "nearly_free"
 
 
-@added_fields("taken_dates")
 class Remedy(NamedTuple):
     """One change after which a denied request would get `rooms`, if it were sent again now.
 

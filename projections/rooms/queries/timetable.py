@@ -24,7 +24,6 @@ from projections.rooms.domain.periods import ALWAYS, WHOLE_DAYS, Times
 from projections.rooms.domain.requested_dates import seats_during, spans_overlapping
 from projections.rooms.domain.requirements import EVENTS_PROGRAM, Requirements, section_name
 from projections.rooms.domain.term_rules import REQUESTS_PROGRAM
-from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CLOSED, CONFIRMED, HELD
 from projections.rooms.history.records import TermRoomHistory
@@ -37,7 +36,6 @@ _ACTIVE: Final = HELD, CONFIRMED, CLOSED
 """The states in which a request has rooms, or had them when its term was closed."""
 
 
-@added_fields("new_name")
 class Meeting(NamedTuple):
     """A program's weekly meeting in a room.
 

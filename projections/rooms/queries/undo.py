@@ -25,7 +25,6 @@ from projections.rooms.domain.placements import (
 )
 from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.domain.term_calendar import InvalidDates, Occurrence, times_within_term
-from projections.rooms.domain.tuple_compatibility import all_fields
 from projections.rooms.events import Amended, Corrected
 from projections.rooms.history.booking import DISMISSED, Booking, BookingStep
 from projections.rooms.history.records import TermRoomHistory
@@ -69,7 +68,7 @@ class _Reversal(NamedTuple):
         key, current, wanted = self.booking.key, self.booking.requirements, self.target.requirements
         if current == wanted:
             return None
-        _, _, seats, hours, weeks, other_fields = all_fields(Amended.from_difference(key, current, wanted))
+        _, _, seats, hours, weeks, other_fields = Amended.from_difference(key, current, wanted)
         return Amendment(*key, seats=seats, hours=hours, weeks=weeks, **dict(other_fields))
 
 

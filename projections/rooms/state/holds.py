@@ -6,7 +6,7 @@ from itertools import chain
 from operator import attrgetter
 
 from es.codec import Plain
-from projections.rooms.event_encoding import stored_fields
+from projections.rooms.domain.event_declarations import stored_fields
 from projections.rooms.events import Reserved
 from projections.rooms.state.term import RoomSet, Term
 

@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import lru_cache
 from itertools import chain
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from es.codec import Plain
 from projections.rooms.domain.catalog import Catalog, positions_in
@@ -17,7 +17,7 @@ from projections.rooms.domain.meeting_times import (
 )
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.placements import Placement, Placements
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.shared_rooms import translate_room_mask
 from projections.rooms.domain.term_calendar import TermCalendar, requested_times, times_within_term
 from projections.rooms.domain.term_rules import TermRules
@@ -29,6 +29,9 @@ from projections.rooms.state.quota_usage import Pair
 from projections.rooms.state.timetable import Timetable
 
 _convert_to_calendar = lru_cache(maxsize=1_024)(TermCalendar.convert_to_calendar)
+
+_REQUESTED_FIELDS_MIN: Final = 6
+"""How many fields of a booking's original requirements a snapshot has at least. Its digest depends on that."""
 
 
 class RoomSet(NamedTuple):
@@ -528,7 +531,7 @@ class Term:
             None if self.calendar is None else self.calendar.to_plain(),
             _splits_to_plain(self.split),
             tuple((room, self.closures[room].spans) for room in sorted(self.closures)),
-            tuple((key, self.requested[key].to_stored(shortest=len(ANY))) for key in requested),
+            tuple((key, self.requested[key].to_stored(shortest=_REQUESTED_FIELDS_MIN)) for key in requested),
             *([_splits_to_plain(self.past)] if self.past or self.reinstatable else ()),
             *([_splits_to_plain(self.reinstatable)] if self.reinstatable else ()),
         )

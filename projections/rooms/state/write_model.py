@@ -180,7 +180,9 @@ class WriteModel:
 
     def rules_to_plain(self) -> tuple[Plain, ...]:
         terms = (term for _, term in sorted(self.terms_with_rules.items()))
-        return tuple((term.number, tuple(term.rules or ()), term.requests.to_plain()) for term in terms)
+        return tuple(
+            (term.number, term.rules.to_stored() if term.rules else (), term.requests.to_plain()) for term in terms
+        )
 
     def last_changes_to_plain(self) -> tuple[Plain, ...]:
         return tuple((term.number, term.last_changes.to_plain()) for term in self.terms.values() if term.last_changes)

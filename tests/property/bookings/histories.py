@@ -156,7 +156,7 @@ class History:
         if self.random.random() < 0.2:
             preview = dry_run(campus.restored(), sent, now)
         else:  # the core of `dry_run`, which needs no copy of the state
-            answer, effects = preview_change(campus.machine, sent, before.today)
+            answer, effects, _ = preview_change(campus.machine, sent, before.today)
             preview = DryRunResult(answer, [with_altered_past(effect, now) for effect in effects], alternatives={})
         if isinstance(sent, CorrectPlacements) and not preview.refusal and self.random.random() < 0.5:
             sent = require_previewed_outcome(sent, preview)  # as the pages do after a confirmation

@@ -11,7 +11,6 @@ from projections.rooms.planning.matching.inherited_values import with_origin
 from projections.rooms.planning.matching.list_row import ListRow
 from projections.rooms.planning.matching.raised_enrollments import ListedEnrollment
 from projections.rooms.planning.matching.row_changes import (
-    NEEDS,
     ROOM,
     ROOMS,
     SEATS,
@@ -48,12 +47,6 @@ class BookingUpdates:
             if ROOM in applied:
                 return self._change_with_room(row, booking, imported, applied, changes)
             amendment = merger.amendment(row, booking, applied, origin)
-            plain_amendment = amendment._replace(origin=None)
-            is_older_import = booking.is_imported and not booking.has_origin and imported == applied
-            needs_origin = origin.meanings or NEEDS in applied
-            fits_older_message = len(plain_amendment) < len(amendment) and plain_amendment.values
-            if is_older_import and fits_older_message and not needs_origin:
-                amendment = plain_amendment  # older servers accept it, and its reason marks it as imported
             return RowComparison(row.request, booking, amendment, [booking], changes)
         request = row.request._replace(is_spread=booking.request.is_spread)
         if ROOMS not in applied:

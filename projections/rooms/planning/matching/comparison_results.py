@@ -7,7 +7,6 @@ from typing import NamedTuple
 
 from projections.rooms.commands import Amendment
 from projections.rooms.domain.effects import BookingState
-from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.matching.list_row import ListRow
 from projections.rooms.planning.matching.raised_enrollments import ListedEnrollment
@@ -81,7 +80,6 @@ class InheritedEdits(NamedTuple):
         return [*(change.field for change in self.conflicts if change.field in (SEATS, ROOM)), *self.other_fields]
 
 
-@added_fields("first_day", later=[("inherited", "former_room")])
 class RowComparison(NamedTuple):
     """What to do for a row. Without a `booking` or a `conflict`, `request` is sent as a new request.
 

@@ -6,7 +6,6 @@ from typing import NamedTuple, TypeAlias
 
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.policies.other_times import OtherTime
 
 
@@ -80,7 +79,6 @@ class Unassigned(NamedTuple):
     other_times: Sequence[OtherTime]
 
 
-@added_fields("has_bound")
 class Plan(NamedTuple):
     """The rooms for a list of sections. Sections are identified by their index in that list.
 

@@ -21,7 +21,6 @@ from projections.rooms.domain.taken_dates import (
 )
 from projections.rooms.domain.term_calendar import requested_times
 from projections.rooms.domain.transaction_ids import transaction_id_of
-from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.planning.solver.plan_types import Section
 from projections.rooms.policies.best_fit import (
     available_rooms,
@@ -35,7 +34,6 @@ from projections.rooms.state.term import Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel
 
 
-@added_fields("all_meetings", "placed_at")
 class MovableAllocation(NamedTuple):
     """A confirmed allocation of one room with meeting times, which is the only kind that a plan may move.
 

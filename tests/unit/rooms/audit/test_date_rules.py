@@ -18,7 +18,6 @@ from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.domain.tuple_compatibility import all_fields
 from projections.rooms.event_encoding import VERSIONS
 from projections.rooms.replay import VerifiedReplay
 from projections.rooms.state.term import Term
@@ -42,7 +41,7 @@ def forge(campus, event_type, edit, actor=None):
     """Edit the last event of a type in a valid log, and return the violations as `rule: sentence`."""
     assert check_rooms(campus.batches, across_terms=True) == []
     target, batches, previous_hash = campus.events(event_type)[-1], [], GENESIS_HASH
-    body = all_fields(edit(record_of(target)))
+    body = edit(record_of(target))
     version = 3 if event_type == "Corrected" else VERSIONS[event_type]  # version 4 needs the activation
     if event_type == "Released":  # version 3 needs format level 2
         version, body = 2, body[:-1]
