@@ -6,10 +6,8 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from aulario._library.errors import InvalidArgument, LogUnavailable, PositionNotInLog
+from aulario._library.errors import InvalidArgument, LogUnavailable
 from aulario._library.following import EventChunk, is_at_end, read_events, require_current
-from aulario._library.process import decode_events
-from aulario._library.results import Event
 from ops.config.cluster_options import ClusterOptions
 from ops.config.time_zone import set_logged_zone
 from ops.errors import OperationError
@@ -60,14 +58,6 @@ class Reader:
             with suppress(InvalidInput):  # the event or the booking may be newer than this history
                 return list_meetings(call, history)
         return list_meetings(call, self._current_history())
-
-    def next_events(self, call: EventsCall) -> list[Event]:
-        """Answer a program that still runs the client of release 0.5.0, which knows no chunks and no new errors."""
-        try:
-            chunk = self.next_event_chunk(call)
-        except PositionNotInLog as error:
-            raise InvalidArgument(str(error)) from None
-        return list(decode_events(*chunk)) if chunk else []
 
     def next_event_chunk(self, call: EventsCall) -> EventChunk | None:
         """Start or continue an iteration. Return its next events, or None at its end."""

@@ -25,8 +25,6 @@ from projections.rooms.commands import CorrectPlacements, Release
 SETTINGS_VALID_S: Final = 5.0
 """How long the configuration and public keys are reused. Loading them takes longer than a booking."""
 
-Call = WriteCall  # the name in the plans of release 0.5.0
-
 
 class SendCall(msgspec.Struct):
     plan: str
@@ -45,7 +43,7 @@ class Writer(Reader):
     def book(self, call: WriteCall) -> dict[str, Any]:
         actor = self.actor_for(call.faculty)
         request = plan_booking(self.log.current, self._sender.config, actor, call.to_booking()).command
-        return changes.booked_fields(call, request, self._sender.request_rooms(call.faculty, request))
+        return changes.result_fields(call, self._sender.request_rooms(call.faculty, request))
 
     def hold(self, call: WriteCall) -> dict[str, Any]:
         actor = self.actor_for(call.faculty)

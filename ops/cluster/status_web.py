@@ -52,11 +52,6 @@ def _fetch_interface_status(
     if answer is not None and (answer.get("kind"), answer.get("cluster_id")) != ("web", config.cluster_id):
         foreign = describe_process(answer)
         answer = None
-    elif answer is None and is_local and not interface.is_required:
-        # An interface of an earlier release answers only on the port of its pages.
-        answer = fetch_status(interface.url)
-        if answer is not None and answer.get("kind") != "web":
-            answer = None
     return {
         "kind": "web",
         "name": interface.name,

@@ -12,7 +12,7 @@ from nodes.config.web_interfaces import spans_machines
 from ops.log.commit_points import CommittedEvent
 from ops.log.reader import exclude_unused_log_copies, read_commit_points
 from ops.text.formatting import format_count
-lazy from nodes.rooms.clients.position import NoPosition, ServersTooOld, ask_position
+lazy from nodes.rooms.clients.position import NoPosition, ask_position
 
 POLL_S: Final = 0.02
 
@@ -69,7 +69,7 @@ def choose_longest_log(
 def choose_current_log(config: ClusterConfig, local_logs: Sequence[Path]) -> LogSource:
     """Like `choose_longest_log`, but read up to the primary's position, or else set `why_outdated`.
 
-    With NATS or a primary of an older release, there is no position, and the source has only its `note`.
+    With NATS, there is no position, and the source has only its `note`.
     """
     source = choose_longest_log(config, local_logs)
     # Together, the servers' logs show all that was confirmed. But a server that has moved may have left its log here.
@@ -81,8 +81,6 @@ def choose_current_log(config: ClusterConfig, local_logs: Sequence[Path]) -> Log
     deadline_s = time.monotonic() + config.timing.position_wait_s
     try:
         receipt = ask_position(config, deadline_s)
-    except ServersTooOld:
-        return source
     except NoPosition as error:
         return source._replace(note="", why_outdated=str(error))
     return wait_for_event(config, local_logs, CommittedEvent(receipt.seq, receipt.hash), deadline_s)

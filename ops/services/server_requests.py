@@ -15,13 +15,10 @@ from nodes.rooms.wire.messages import (
     UNKNOWN,
     DirectoryRequest,
     ProgramRequest,
-    RegistrarAnswer,
-    RegistrarRequest,
     ReleaseRequest,
     Res,
     TermRequest,
 )
-from nodes.rooms.wire.older_releases import ignored_fields
 from ops.errors import REFUSED, UNREACHABLE, ErrorKind, OperationError, PrimaryUnreachable
 from projections.rooms.commands import ACCEPTED, UNAVAILABLE, CorrectPlacements, Release, Reserve
 from projections.rooms.directory.events import DirectoryChange
@@ -65,12 +62,3 @@ def command_to_request(command: CorrectPlacements | Release) -> ReleaseRequest |
     if isinstance(command, Release):
         return ReleaseRequest(**{name: getattr(command, name) for name in ReleaseRequest._fields})
     return correction_request(command)
-
-
-def ignored_start_date_warning(request: RegistrarRequest, answer: RegistrarAnswer) -> str | None:
-    """Return a warning if an older server applied a change to past meetings too."""
-    if "since" not in ignored_fields(request, answer):
-        return None
-    return (
-        "the server is too old to apply a change from today, so it applied to the whole term, including past meetings"
-    )

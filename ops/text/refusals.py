@@ -1,7 +1,6 @@
 """Translate the reasons for the cluster's refusals.
 
-A reason is translated from the code and values of its `DetailedReason`. Older servers do not send them and older
-faculties do not forward them; in that case they are recovered from the English text.
+A reason is translated from the code and values of its `DetailedReason`.
 """
 
 import re
@@ -21,21 +20,6 @@ from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.domain.years import first_day_in_name
 
 ENGLISH: Final = "en"
-_OWNER: Final = "it (?:belongs to|is held for) (?P<program>.+?)"
-_LEGACY_PATTERNS: Final = {
-    ReasonCode.NO_OTHER_ROOM: (
-        r"no other room(?: with .+)? is free(?: at (?P<hours>.+?)(?: in weeks (?P<weeks>.+?))?)?"
-        r" for (?P<program>.+) instead of (?P<room>.+)"
-    ),
-    ReasonCode.ROOM_TAKEN: f"room (?P<room>.+) is not free: {_OWNER}",
-    ReasonCode.ROOM_MUST_STAY: (
-        rf"room (?P<room>.+) must stay as it is in the list: {_OWNER}(?:\. Is .+ the room .+\?)?"
-    ),
-    ReasonCode.UNKNOWN_LABEL: r"no room has the label (?P<label>.+) in this term; there are: (?P<labels>.+)",
-    ReasonCode.TOO_FEW_SEATS: (
-        r"no (?:classroom|lab)(?: with .+)? has (?P<seats>\d+) seats; the largest has (?P<largest>\d+)"
-    ),
-}
 _RENAME_COLLISION: Final = (
     r"cannot rename room (?P<room>.+?) to (?P<new_name>.+): term (?P<term>.+) also uses that on (?P<date>[\d-]+)"
 )
@@ -52,9 +36,6 @@ def translate_refusal(reason: str | None, translate: Translations) -> str:
         text = _translate_reason_code(reason.code, reason.values, translate)
         held_room = HeldRoom.from_reason(reason)
         return text if held_room is None else f"{text} {held_room_in_words(held_room, translate)}"
-    for code, pattern in _LEGACY_PATTERNS.items():
-        if match := re.fullmatch(pattern, reason):
-            return _translate_reason_code(code, _parse_legacy_values(match), translate)
     return rename_collision_in_words(reason, translate)
 
 
@@ -91,16 +72,6 @@ def violation_in_words(rule: str, values: Mapping[str, Any], translate: Translat
     elif "date" in values:
         values = {"date": date_in_words(parse_date(values["date"]), translate)}
     return translate(f"details.{rule}", **values)
-
-
-def _parse_legacy_values(match: re.Match[str]) -> ReasonValues:
-    """Extract a refusal's values from an older server's English text, in the form that a current server sends."""
-    values: dict[str, Any] = match.groupdict()
-    for name in values.keys() & {"hours", "weeks", "labels"}:
-        values[name] = values[name].split(", ") if values[name] else []
-    for name in values.keys() & {"seats", "largest"}:
-        values[name] = int(values[name])
-    return values
 
 
 def _translate_reason_code(code: str, values: ReasonValues, translate: Translations) -> str:

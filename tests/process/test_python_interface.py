@@ -8,16 +8,14 @@ import signal
 import threading
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing, contextmanager
+from contextlib import contextmanager
 from dataclasses import replace
 from datetime import UTC, date, datetime, timedelta
-from itertools import chain
 from uuid import uuid4
 
 import pytest
 
 import aulario
-from aulario._library.process import WorkerProcess
 from nodes.config.file import render_toml
 from nodes.keys.secret_keys import secret_path
 from nodes.rooms.principals import OPERATOR
@@ -144,13 +142,6 @@ def test_wrong_argument_is_named_and_nothing_is_logged(client):
     with pytest.raises(aulario.InvalidArgument, match=r"^id: "):
         client.change("unknown", faculty=1, seats=5)
     assert list(client.events(after=last_event.seq - 1)) == [last_event]
-
-
-def test_worker_gives_events_to_a_program_that_outlived_an_upgrade(running, client):
-    """This is how the client of release 0.5.0 calls a worker."""
-    with closing(WorkerProcess(str(running.directory), "")) as worker:
-        chunks = iter(lambda: worker.call("next_events", {"after": 0}), [])
-        assert list(chain.from_iterable(chunks)) == list(client.events())
 
 
 def test_wrong_path_or_key_is_reported_at_once(running, tmp_path):

@@ -11,6 +11,7 @@ from nodes.rooms import principals
 from nodes.rooms.clients.operator_client import NoReply, ProposalReply, ask_servers
 from nodes.rooms.clients.program_client import AdaptiveTimeout, ProgramReply, ask
 from nodes.rooms.faculty import program_registry
+from nodes.rooms.wire.message_versions import ignored_fields
 from nodes.rooms.wire.messages import (
     DatesRequest,
     PlacementsRequest,
@@ -19,7 +20,6 @@ from nodes.rooms.wire.messages import (
     Res,
     TermChangeReply,
 )
-from nodes.rooms.wire.older_releases import ignored_fields
 from nodes.transport import sockets
 from nodes.transport.curve import security_of
 from ops.log.reader import committed_batches, open_log_readonly

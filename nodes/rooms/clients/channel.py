@@ -9,8 +9,7 @@ from nodes.rooms.clients.program_client import NOT_LET_IN, THERE_WITHIN_US
 from nodes.rooms.clients.server_link import ServerLink
 from nodes.rooms.outage_reasons import NO_ACTIVE_SERVER, is_copy_shortage
 from nodes.rooms.wire.messages import NOT_ACTIVE, NOT_RETRIED, Res, ServerRequest
-from nodes.rooms.wire.older_releases import too_old_refusal
-from projections.rooms.commands import BAD_FIELD, BUSY, UNAVAILABLE, Proposal
+from projections.rooms.commands import BUSY, UNAVAILABLE, Proposal
 
 
 class Channel:
@@ -34,7 +33,7 @@ class Channel:
 
     def advance(self, primary: str | None, now_us: int, retry_us: int) -> None:
         """End the calls that have failed, and send those that are due."""
-        for call in [call for call in self.calls.values() if self._has_failed(call, primary, now_us)]:
+        for call in [call for call in self.calls.values() if self._has_failed(call, now_us)]:
             self._finish(call, self._failure_of(call))
         if not self.calls:
             return
@@ -71,10 +70,8 @@ class Channel:
         call = self.calls.get(reply.transaction_id)
         if call is None:
             return
-        # An older server refuses an unknown message even as a backup, so the primary may still accept it.
-        refusal = too_old_refusal(call.request, reply)
-        if isinstance(reply, Res) and (refusal is not None or reply.status == UNAVAILABLE):
-            call.record_refusal(link.server, refusal or reply, now_us)
+        if isinstance(reply, Res) and reply.status == UNAVAILABLE:
+            call.record_refusal(link.server, reply, now_us)
             if reply.code == NOT_ACTIVE:
                 self._on_role(link.server, False, now_us)
             return
@@ -95,9 +92,9 @@ class Channel:
     def _is_awaited(self, call: PendingCall) -> bool:
         return any(call.request.transaction_id in link.awaited for link in self._links.values())
 
-    def _has_failed(self, call: PendingCall, primary: str | None, now_us: int) -> bool:
+    def _has_failed(self, call: PendingCall, now_us: int) -> bool:
         age_us = call.count_running_time(now_us)  # a pause of this process says nothing about the servers
-        if now_us >= call.deadline_us or (call.refusals and self._is_finally_refused(call, primary, age_us)):
+        if now_us >= call.deadline_us or (call.refusals and self._is_finally_refused(call, age_us)):
             return True
         if call.waits_for_servers or age_us < REFUSED_US:
             return False
@@ -106,17 +103,13 @@ class Channel:
             for link in self._links.values()
         )
 
-    def _is_finally_refused(self, call: PendingCall, primary: str | None, age_us: int) -> bool:
+    def _is_finally_refused(self, call: PendingCall, age_us: int) -> bool:
         codes = {server: refusal.code for server, refusal in call.refusals.items()}
         if any(code in NOT_RETRIED for code in codes.values()):
             return age_us >= ROUND_US or not self._is_awaited(call)
         if call.is_in_doubt or self._is_awaited(call):
             return False
-        if BUSY in codes.values() and not call.retries_busy:
-            return True
-        # BAD_FIELD comes from a server that is too old. It is final unless another server may be the primary.
-        is_settled = primary in codes or len(codes) == len(self._links) or age_us >= ROUND_US
-        return BAD_FIELD in codes.values() and is_settled
+        return BUSY in codes.values() and not call.retries_busy
 
     def _failure_of(self, call: PendingCall) -> Res | None:
         """Return UNAVAILABLE with its most specific cause if a call was certainly not executed, otherwise None."""
@@ -130,7 +123,7 @@ class Channel:
             call.refusals.values(), key=lambda res: (res.code == NOT_ACTIVE, not is_copy_shortage(res.reason))
         )
         for refusal in refusals:
-            if refusal.code in (*NOT_RETRIED, BAD_FIELD):
+            if refusal.code in NOT_RETRIED:
                 return refusal
         if rejecting_servers := [labels[link] for link in links if link.is_key_rejected]:
             outcome = "nothing was changed" if refusals else "the request was not sent"

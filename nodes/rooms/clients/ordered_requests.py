@@ -18,7 +18,6 @@ from nodes.rooms.clients.faculty_connection import FacultyConnection
 from nodes.rooms.clients.request_to_send import ASKS_MAX, SLACK_US, RequestToSend
 from nodes.rooms.clients.send_queue import SendQueue
 from nodes.rooms.wire.messages import NOT_RETRIED, UNKNOWN, ProgramRequest, Res
-from nodes.rooms.wire.older_releases import too_old_refusal
 from nodes.transport import sockets
 from nodes.transport.sockets import Context, SocketSecurity
 from projections.rooms.commands import UNAVAILABLE
@@ -40,7 +39,7 @@ def ask_in_order(
     answer_ms: int,
     context: Context,
     security_of: Callable[[int], SocketSecurity],
-    at_once_max: Callable[[RequestToSend], int],
+    in_flight_max: int,
     on_result: Callable[[int, Res], bool],
     *,
     stops_on_signals: bool = False,
@@ -50,7 +49,6 @@ def ask_in_order(
 
     answer_ms          the maximum time that a faculty takes to reply
     security_of        returns the security for the programs of a faculty, given its id
-    at_once_max        returns how many requests may be in flight, including the given one
     on_result          called with the faculty id and each result; returns whether to continue. After False, the
                        requests already in flight are still awaited
     stops_on_signals   stop immediately on SIGINT or SIGTERM, leaving the outcome of in-flight requests unknown
@@ -59,7 +57,7 @@ def ask_in_order(
     A request without a definite result is retried before any new one is sent, up to ASKS_MAX tries in total.
     """
     wait_for_addresses({faculty.endpoint for faculty, _ in wishes})
-    queue = SendQueue(wishes, at_once_max, keeps_order)
+    queue = SendQueue(wishes, in_flight_max, keeps_order)
     pipeline = _OrderedPipeline(wishes, answer_ms * 1_000 + SLACK_US, context, security_of, queue, on_result)
     if stops_on_signals:
         pipeline.loop.stop_on_signals()
@@ -170,7 +168,6 @@ class _OrderedPipeline:
         if sent_request is None:
             return  # a duplicate reply to a resent request
         self._queue.finish(sent_request.position)
-        response = too_old_refusal(self._requests[sent_request.position].request, response) or response
         if response.status == UNKNOWN:
             self._in_doubt_indexes.add(sent_request.position)
         elif response.status == UNAVAILABLE and sent_request.position in self._in_doubt_indexes:

@@ -12,15 +12,10 @@ from nodes.rooms import principals
 from nodes.rooms.clients.call import ServerAnswer
 from nodes.rooms.clients.sender import Sender
 from nodes.rooms.wire.messages import PositionRequest, Receipt, Res
-from projections.rooms.commands import BAD_FIELD
 
 
 class NoPosition(Exception):
     """The primary's position is unknown. The message gives the cause."""
-
-
-class ServersTooOld(NoPosition):
-    """The primary may be of a release that does not report its position."""
 
 
 def new_question() -> PositionRequest:
@@ -32,8 +27,6 @@ def position_in(answer: ServerAnswer | None, copy_shortage: str | None = None) -
     """Return the position that the answer to a question reports. Raises NoPosition."""
     if isinstance(answer, Res) and answer.receipt is not None:
         return answer.receipt
-    if isinstance(answer, Res) and answer.code == BAD_FIELD:
-        raise ServersTooOld("the primary is too old to report its position")
     raise NoPosition(copy_shortage or "no primary responded")
 
 

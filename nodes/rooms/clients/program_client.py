@@ -12,7 +12,6 @@ from nodes.rooms import wire
 from nodes.rooms.clients.auth_monitor import not_reached_result
 from nodes.rooms.clients.request_attempt import send_once
 from nodes.rooms.wire.messages import UNKNOWN, ProgramRequest, Res
-from nodes.rooms.wire.older_releases import too_old_refusal
 from nodes.transport.encoding import Encoding
 from nodes.transport.sockets import Context, SocketSecurity
 from projections.rooms.commands import UNAVAILABLE
@@ -138,7 +137,7 @@ class RequestRetryState:
             if isinstance(message, Res) and message.transaction_id == self.transaction_id:
                 elapsed_us = now_us - self._started_us
                 self._timeout.observe(elapsed_us)
-                response = too_old_refusal(self._request, message) or self._mark_unknown_after_retry(message)
+                response = self._mark_unknown_after_retry(message)
                 return ProgramReply(response, elapsed_us, self._attempt_count)
         return None
 

@@ -19,7 +19,6 @@ from nodes.rooms.clients.send_queue import SendQueue
 from nodes.rooms.clients.sender import Sender
 from nodes.rooms.wire.messages import ProgramRequest, Res
 from nodes.transport.sockets import context
-from projections.rooms.domain.requirements import ANY
 
 AT_ONCE_MAX: Final = 50
 """The maximum number of requests in flight: enough to keep a cluster busy without being rate-limited."""
@@ -57,17 +56,10 @@ def _send_through_faculties(
 ) -> None:
     config = sender.config
     outcomes = list[bool]()
-    faculties_with_hours = set[int]()
 
     def record_result(faculty_id: int, result: Res) -> bool:
-        if (result.fit or ANY).hours:
-            faculties_with_hours.add(faculty_id)
         outcomes.append(on_result(faculty_id, result))
         return outcomes[-1]
-
-    def at_once_max(each: RequestToSend) -> int:
-        # An older faculty takes the rooms for the whole week, so a result must first show that it knows meeting times.
-        return AT_ONCE_MAX if each.faculty.id in faculties_with_hours or not (each.request.fit or ANY).hours else 1
 
     # Each faculty's first request goes alone, because only a single request reports why a faculty is unreachable.
     first_requests = dict(reversed(requests))
@@ -83,7 +75,7 @@ def _send_through_faculties(
                     config.timing.answer_ms,
                     sockets,
                     lambda faculty_id: sender.security(principals.program(faculty_id)),
-                    at_once_max,
+                    AT_ONCE_MAX,
                     record_result,
                     stops_on_signals=stops_on_signals,
                     keeps_order=lambda faculty: faculty.pattern == ASYNC and config.workers_for == "lbb",
@@ -96,14 +88,14 @@ def _send_through_faculties(
 def send_in_order(
     client: DirectClient,
     requests: Sequence[tuple[int, ProgramRequest]],
-    at_once_max: int,
+    in_flight_max: int,
     on_result: Callable[[int, Res], bool],
 ) -> bool:
     """Send a list straight to the primary, and return whether to continue. A signal raises KeyboardInterrupt."""
     # All faculties share one connection, so the queue may treat them as one. Only a worker pool reorders its requests.
     any_faculty = FacultyConfig(0, "", ASYNC, "", "", Path())
     batch = [RequestToSend(any_faculty, request) for _, request in requests]
-    queue = SendQueue(batch, lambda _: at_once_max, keeps_order=lambda _: client.config.workers_for == "lbb")
+    queue = SendQueue(batch, in_flight_max, keeps_order=lambda _: client.config.workers_for == "lbb")
     finished: SimpleQueue[tuple[int, Res]] = SimpleQueue()
 
     def put_result(position: int, result: Res) -> None:

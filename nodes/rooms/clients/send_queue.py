@@ -23,23 +23,21 @@ _WHOLE_WEEK: Final = (1 << SLOTS_A_WEEK) - 1
 class SendQueue:
     """Track the waiting and in-flight requests of a list by their positions in it.
 
-    `at_once_max` returns how many requests may be in flight together with the given one, including itself.
     `keeps_order` returns whether the server decides a faculty's requests in the order in which they were sent.
     """
 
     def __init__(
         self,
         requests: Sequence[RequestToSend],
-        at_once_max: Callable[[RequestToSend], int],
+        in_flight_max: int,
         keeps_order: Callable[[FacultyConfig], bool],
     ) -> None:
         self._requests = requests
-        self._in_flight_limit = at_once_max
+        self._in_flight_max = in_flight_max
         self._keeps_order = keeps_order
         self._time_slot_masks = [_slots_of(request_to_send.request) for request_to_send in requests]
         self._waiting_indexes = deque(range(len(requests)))
-        self._in_flight: dict[int, int] = {}
-        """The value of `at_once_max` for each request in flight, as it was when the request was sent."""
+        self._in_flight: set[int] = set()
 
     def take_sendable(self) -> Sequence[int]:
         """Return the requests to send now, in order, and count them as in flight.
@@ -50,7 +48,6 @@ class SendQueue:
         positions_to_send: list[int] = []
         blocked_positions: list[int] = []
         blocked_slots = 0
-        limit = min(self._in_flight.values(), default=len(self._requests))
         busy_slots = defaultdict[int, int](int)
         busy_ids = {self._requests[position].request.transaction_id for position in self._in_flight}
         for position in self._in_flight:
@@ -60,8 +57,7 @@ class SendQueue:
                 self._requests[self._waiting_indexes[0]],
                 self._time_slot_masks[self._waiting_indexes[0]],
             )
-            request_limit = self._in_flight_limit(request_to_send)
-            if len(self._in_flight) >= min(limit, request_limit) or request_to_send.request.transaction_id in busy_ids:
+            if len(self._in_flight) >= self._in_flight_max or request_to_send.request.transaction_id in busy_ids:
                 break
             position = self._waiting_indexes.popleft()
             if slots & blocked_slots or any(
@@ -73,8 +69,7 @@ class SendQueue:
                 blocked_slots |= slots
             else:
                 positions_to_send.append(position)
-                self._in_flight[position] = request_limit
-                limit = min(limit, request_limit)
+                self._in_flight.add(position)
                 busy_slots[request_to_send.faculty.id] |= slots
                 busy_ids.add(request_to_send.request.transaction_id)
         self._waiting_indexes.extendleft(reversed(blocked_positions))
@@ -82,7 +77,7 @@ class SendQueue:
 
     def finish(self, position: int) -> None:
         """Record that a request is no longer in flight."""
-        del self._in_flight[position]
+        self._in_flight.remove(position)
 
     def retry(self, positions: Iterable[int]) -> None:
         """Put finished requests back at the front of the queue."""

@@ -44,8 +44,7 @@ class PeerStatusCopier:
             has_same_erasures = peer.get("pending_erasures") == self._get_pending_erasures()
             if peer.get("cluster_id") == self._cluster_id and has_same_erasures:
                 with suppress(OSError, msgspec.ValidationError):
-                    reported = peer.get("imports", [])  # release 0.10.0 reports none
-                    merge_import_statuses(self._data, msgspec.convert(reported, list[ImportStatus]))
+                    merge_import_statuses(self._data, msgspec.convert(peer.get("imports"), list[ImportStatus]))
 
     def _run(self) -> None:
         while not self._stopped.wait(POLL_INTERVAL_S):

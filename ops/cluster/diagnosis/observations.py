@@ -186,9 +186,7 @@ class Observations:
             return True  # NATS has the log
         if self.servers[server]["awaited_witness"]:
             return False  # it ignores every witness until the new one has a register
-        connected = self.servers[server]["connected"]
-        # Releases before 0.3.0 do not report their connections.
-        return self.witness["alive"] if connected is None else WITNESS in connected
+        return WITNESS in (self.servers[server]["connected"] or ())
 
     def is_replicating(self, label: str) -> bool:
         """Return whether other processes show that a server works, whether or not it answers the observer."""

@@ -256,12 +256,6 @@ def _next_witness_generation(config: ClusterConfig) -> int:
                 "see `aulario status`; if that port is closed to this machine, see `aulario replace-witness --help`",
                 REFUSED,
             )
-        if "witness_generation" not in status:
-            raise OperationError(
-                f"server {server.name} runs an earlier release, which cannot answer a new witness; "
-                "upgrade it, or see `aulario replace-witness --help`",
-                REFUSED,
-            )
         statuses.append(status)
 
     in_sync = max(statuses, key=lambda status: status["epoch"])["in_sync"]

@@ -1,7 +1,6 @@
 """`aulario switchover`: hand the primary role over to another server."""
 
 import os
-import re
 import signal
 import time
 from pathlib import Path
@@ -61,8 +60,6 @@ def _hand_over(config: ClusterConfig) -> None:
         raise OperationError(
             f"server {name} is not running here as this user: run this on its machine, as its user", REFUSED
         )
-    if not _has_signal_handler(pid, signal.SIGUSR1):
-        raise OperationError(f"server {name} runs an older version that cannot hand over: restart it", REFUSED)
     # Each attempt gets its full time, because another signal would make the old primary reclaim its role.
     wait_s = config.timing.handover_wait_s
     for _ in range(ATTEMPTS):
@@ -86,9 +83,3 @@ def _wait_for_successor(config: ClusterConfig, old_primary: str, wait_s: float) 
 
 def _find_primary(cluster_status: dict[str, Any]) -> dict[str, Any] | None:
     return next((server for server in cluster_status["servers"] if server["alive"] and server["active"]), None)
-
-
-def _has_signal_handler(pid: int, number: signal.Signals) -> bool:
-    """Return whether a process has a handler for a signal. Without one, the signal would kill it."""
-    caught = re.search(r"^SigCgt:\s*(\w+)$", Path(f"/proc/{pid}/status").read_text(), re.MULTILINE)
-    return caught is not None and bool(int(caught[1], 16) >> (number - 1) & 1)

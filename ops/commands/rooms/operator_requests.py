@@ -42,7 +42,7 @@ from ops.commands.terminal.output import format_receipt, print_json
 from ops.commands.terminal.streams import report_outcome_if_stdout_fails
 from ops.commands.terminal.wrapping import echo, terminal_width
 from ops.config.cluster_options import ClusterOptions
-from ops.services.server_requests import exit_status_of, ignored_start_date_warning, is_unanswered
+from ops.services.server_requests import exit_status_of, is_unanswered
 from ops.text.formatting import format_count, printable_text
 from ops.text.output_formats import JSON
 from projections.rooms.commands import NOT_FREE, RELEASED
@@ -124,8 +124,6 @@ def send_and_print_reply(
             echo("\n".join((*_reply_lines(request, answer, options, elapsed_ms, bool(details.lines)), *details.lines)))
     if is_unanswered(answer) and exit_code != INTERRUPTED and options.output != JSON:
         print_outage(options.cluster)
-    if warning := ignored_start_date_warning(request, answer):
-        echo(f"warning: {warning}", err=True)
     if isinstance(answer, TermClosedReply) and answer.term == config.current_term:
         effect = "requests that name no term default to it and will now be refused"
         echo(f"note: {printable_text(answer.term)} is the current term: {effect}; see aulario term use", err=True)

@@ -2,12 +2,11 @@
 
 from typing import Any, Final
 
-from nodes.rooms.wire.messages import NOT_RETRIED, UNKNOWN, ProgramRequest, RegistrarAnswer, Res
+from nodes.rooms.wire.messages import NOT_RETRIED, UNKNOWN, RegistrarAnswer, Res
 from ops.config.time_zone import local_datetime, today
 from ops.errors import REFUSED, UNREACHABLE, OperationError
 from ops.services.bookings import change, release
 from ops.services.bookings.correction_effects import applied_effects
-from ops.services.bookings.submit import ignored_requirements_warning
 from ops.services.bookings.times import parse_hours
 from ops.services.client_calls.arguments import WriteCall
 from ops.services.errors import require_name
@@ -70,13 +69,6 @@ def result_fields(call: WriteCall, answer: RegistrarAnswer | Proposal) -> dict[s
     rooms = (*answer.classrooms, *answer.mobile, *answer.labs) if answer.now is None else answer.now
     reason = str(answer.reason or "")  # not its subclass, which the caller would have to import
     return {**fields, "status": status, "rooms": rooms, "code": answer.code, "reason": reason or None}
-
-
-def booked_fields(call: WriteCall, request: ProgramRequest, answer: Res) -> dict[str, Any]:
-    """Like `result_fields`, but the reason also says what an older server ignored."""
-    if answer.status == commands.ACCEPTED:
-        answer = answer._replace(reason=ignored_requirements_warning(request, answer) or answer.reason)
-    return result_fields(call, answer)
 
 
 def effect_fields(

@@ -31,9 +31,7 @@ from nodes.rooms.wire.messages import (
     Res,
     TermChangeReply,
 )
-from nodes.rooms.wire.older_releases import ignored_fields
 from ops.errors import REFUSED, UNREACHABLE, OperationError
-from ops.services.bookings.submit import PAST_CHANGED, ignored_requirements_warning, were_hours_ignored
 from ops.services.imports.continuation import export_digest, import_digest
 from ops.services.imports.errors import FacultyUnreachable, ImportInterrupted, ImportRefused
 from ops.services.imports.preview_mismatches import PreviewMismatch
@@ -106,12 +104,8 @@ class BulkSubmission:
         self._attribution: Attribution | None = None
         self._unanswered_count = 0
         self._change_receipts: list[Receipt | None] = []
-        self.takes_whole_week = False
-        """True if a result lacked the requested meeting times, because an older faculty or server ignored them."""
         self.mismatches: list[PreviewMismatch] = []
         """The results of the latest call of `send` that differ from the preview."""
-        self.ignored_notes: dict[str, str] = {}
-        """What an older faculty or server ignored, by transaction id."""
         self.results: dict[str, Res] = {}
         self.rows_around_dates: dict[str, PreviewRow] = {}
         """The rows that were or will be sent with taken dates, by transaction id. A later preview has them as known."""
@@ -126,8 +120,6 @@ class BulkSubmission:
         """The bookings that were released for a failed replacement and could not return, with their names."""
         self.move_refusal: str | None = None
         """Why the servers refused moves, amendments or a release. Nothing more is sent; preview the import again."""
-        self.unplaced_refusal_count = 0
-        """How often the servers refused an amendment that may leave meetings without a room."""
         self.is_halted = False
         """True if submission stopped early for a reason other than a signal."""
         self._request_batches: Sequence[Sequence[ImportedRequest]]
@@ -205,7 +197,7 @@ class BulkSubmission:
     @property
     def _should_halt(self) -> bool:
         """Whether to stop submitting, because a result differs from the preview or too many requests are unanswered."""
-        is_stuck = self.takes_whole_week or self.move_refusal is not None or self._unanswered_count >= SILENT_MAX
+        is_stuck = self.move_refusal is not None or self._unanswered_count >= SILENT_MAX
         return is_stuck or (self.pauses_on_mismatch and bool(self.mismatches))
 
     def start(self) -> int:
@@ -343,8 +335,6 @@ class BulkSubmission:
         _require_accepted_import(answer)
         if isinstance(answer, Res) and is_unanswered(answer):
             raise ImportInterrupted(str(answer.reason), UNREACHABLE)
-        if "since" in ignored_fields(request, answer):
-            self.ignored_notes[request.transaction_id] = PAST_CHANGED
         self._change_receipts.append(answer.receipt)
         return answer
 
@@ -391,7 +381,6 @@ class BulkSubmission:
         answer = self._ask_primary(correction_request(command), principal)
         if isinstance(answer, Res):
             self.move_refusal = answer.reason or answer.status
-            self.unplaced_refusal_count += any(amendment.unplaced for amendment in correction.amendments)
             return False
         if isinstance(answer, TermChangeReply) and answer.receipt is not None and not correction.dismisses:
             self.amendment_seqs.append(answer.receipt.seq)
@@ -560,24 +549,14 @@ class BulkSubmission:
         self._on_progress(len(self.results))
         request = self._requests[response.transaction_id]
         previewed_result = self.previewed_results.get(response.transaction_id)
-        if response.status == ACCEPTED and were_hours_ignored(request.fit, response.fit):
-            self.takes_whole_week = True
-        is_new = response.transaction_id not in self._original_requests
-        if (
-            response.status == ACCEPTED
-            and is_new
-            and (note := ignored_requirements_warning(self._build_program_request(request), response))
-        ):
-            self.ignored_notes[response.transaction_id] = note
         is_amended = response.transaction_id in self.amended_ids
         if (
             previewed_result
             and not _is_unresolved(response)
             and _comparable_rooms(response, is_amended) != _comparable_rooms(previewed_result, is_amended)
         ):
-            planned_room = self._planned_rooms.get(response.transaction_id)
             elsewhere = self._elsewhere.get(response.transaction_id, ())
-            self.mismatches.append(PreviewMismatch(request, previewed_result, response, planned_room, elsewhere))
+            self.mismatches.append(PreviewMismatch(request, previewed_result, response, elsewhere))
         return not self._should_halt
 
 

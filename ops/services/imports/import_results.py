@@ -16,7 +16,6 @@ from ops.text.diagnostics import diagnostics_in_words
 from ops.text.import_plans import other_times_in_words, section_name
 from ops.text.instructors import clashes_in_words
 from ops.text.meeting_times import join_with_and
-from ops.text.refusals import ENGLISH
 from ops.text.row_changes import ValueChange, allocations_in_words, change_in_words, meetings_in_words, reason_in_words
 from ops.text.taken_dates import taken_dates_in_words
 from ops.text.translations import Translations
@@ -377,12 +376,6 @@ class ImportReport:
             yield translate("imports.lost_room", name=section_name(request.program, request.fit))
         if first.alike:
             yield translate("imports.notes.alike", program=request.program, others=", ".join(first.alike))
-        if (
-            status == ACCEPTED
-            and self._submission
-            and (note := self._submission.ignored_notes.get(request.transaction_id))
-        ):
-            yield note if translate.language == ENGLISH else translate("plan.older")
 
     def _cross_listed_sections(self, original: ImportedRequest, request: ImportedRequest) -> set[str]:
         """Return the other sections of a row's cross-listed class. A row with all its names may have a new one."""

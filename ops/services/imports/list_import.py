@@ -28,11 +28,9 @@ from ops.services.imports.import_preview import (
 from ops.services.imports.log_access import ImportLog
 from ops.services.imports.permissions import may_change_faculty, operator_of, requestable_faculties
 from ops.services.imports.preview_mismatches import (
-    IGNORED_DATES,
     MismatchCause,
     PreviewMismatch,
     find_mismatch_cause,
-    options_for_remaining_rows,
 )
 from ops.services.imports.release_limit import ReleaseCount, count_logged_releases, count_releases
 from ops.services.imports.term_for_import import read_import_history, sections_corrected_since_preview
@@ -96,7 +94,6 @@ class ListImport:
     was_outdated: bool = False
     release_limit: Decimal | None = None
     _releasable_ids: frozenset[str] | None = None
-    _books_around_dates: bool = True
 
     is_in_foreground: ClassVar[bool] = False
     """Whether signals and unanswered rows stop the import. Otherwise it continues after a failover."""
@@ -239,10 +236,9 @@ class ListImport:
         self._releasable_ids = frozenset(booking.transaction_id for booking in shown)
         for attempt in itertools.count(1):
             unresolved_count = len(submission.unresolved_requests)
-            causes = self.send_round(submission)
+            self.send_round(submission)
             if submission.is_complete:
                 submission.record_questions()
-            if submission.is_complete or submission.takes_whole_week:
                 return
             is_preview_outdated = submission.mismatches or submission.move_refusal is not None
             if not (submission.is_halted and is_preview_outdated):
@@ -251,7 +247,7 @@ class ListImport:
                 return
             if is_unattended and attempt > REPLANS_MAX:
                 return
-            options = options_for_remaining_rows(submission.preview.options, causes)
+            options = submission.preview.options
             if is_unattended and attempt == REPLANS_MAX:
                 options = options._replace(move=False)
                 submission.pauses_on_mismatch = False
@@ -266,9 +262,6 @@ class ListImport:
             find_causes = partial(_find_mismatch_causes, mismatches)
             causes += self.log.query_after(find_causes, submission.last_receipt)
         self.mismatches += zip(submission.mismatches, causes, strict=True)
-        # One refusal may be due to another booking. A second, after a new plan, suggests an older server.
-        if any(cause.code == IGNORED_DATES for cause in causes) or submission.unplaced_refusal_count > 1:
-            self._books_around_dates = False
         if sent_rows := [row for key, row in submission.rows_around_dates.items() if key in submission.results]:
             read_dates = partial(read_booked_dates, rows=sent_rows)
             submission.rows_around_dates |= self.log.query_after(read_dates, submission.last_receipt)
@@ -299,7 +292,7 @@ class ListImport:
             exported=self.parsed_file.exported,
             roomless_sections=self.parsed_file.roomless_sections,
             continued_id=self._continued_id(history.continuable, options) if history.unseated else "",
-            books_around_dates=self._books_around_dates,
+            books_around_dates=True,
         )
 
         def preview_on(state: Fold) -> Iterator[PlanningProgress | ListPreview]:

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
 from nodes.rooms.clients.sender import Sender
-from nodes.rooms.wire.messages import FAILED, Receipt
+from nodes.rooms.wire.messages import Receipt
 from ops.errors import UNREACHABLE
 from ops.lists.courses.named_rooms import RoomFinder
 from ops.lists.faculty_lookup import FacultyResolver
@@ -17,7 +17,6 @@ from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.files.tables import read_candidate_tables
 from ops.lists.request_import import RequestImport
 from ops.lists.times.week_numbering import WeekNumbering, parse_week_numbering
-from ops.services.bookings.submit import FOR_WHOLE_WEEK
 from ops.services.client_calls.arguments import invalid_argument, require_faculty
 from ops.services.errors import Forbidden
 from ops.services.imports.bulk_submit import BulkSubmission
@@ -274,8 +273,6 @@ def _read_receipts(submission: BulkSubmission, history: RequestHistory) -> dict[
 
 def _require_final_results(submission: BulkSubmission) -> None:
     """Raise OperationError if a row has no result, or one that reflects the state of the cluster."""
-    if submission.takes_whole_week:
-        raise ImportRefused(FOR_WHOLE_WEEK.removeprefix("note: "), FAILED)
     if not submission.is_complete:
         raise ImportInterrupted(
             f"{len(submission.unresolved_requests)} of the requests have no result yet", UNREACHABLE

@@ -90,7 +90,6 @@ class PendingCorrection:
     - `is_outdated`: whether a booking has changed, so that it can no longer be confirmed
     - `is_sent`: whether an attempt with an unknown outcome may have been applied
     - `result_seq`: None until the servers accept it; then its event, or 0 if nothing had to change
-    - `ignored_today`: whether an older server applied it to past meetings too
     """
 
     origin: CorrectionOrigin
@@ -106,7 +105,6 @@ class PendingCorrection:
     is_outdated: bool = False
     is_sent: bool = False
     result_seq: int | None = None
-    ignored_today: bool = False
 
 
 class CorrectionPreviews:

@@ -121,7 +121,7 @@ async def _book(call: Call, arguments: _Arguments) -> object:
         call.require_principal(principals.faculty(write.faculty))
     record = _recorder(call, write, "asked for rooms")
     answer = await api.commands.send_room_request(write.faculty, request, record, call.person)
-    return changes.booked_fields(write, request, answer or _raise_unanswered())
+    return changes.result_fields(write, answer or _raise_unanswered())
 
 
 async def _hold(call: Call, arguments: _Arguments) -> object:

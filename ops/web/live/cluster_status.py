@@ -62,7 +62,6 @@ class ClusterStatusCache:
 def _combine_latencies(statuses: Iterable[Mapping[str, Any] | None]) -> Counter[int]:
     total: Counter[int] = Counter()
     for status in filter(None, statuses):
-        # During an upgrade, a process of an older version reports no latencies.
         total.update(dict(status.get(_LATENCIES) or ()))
     return total
 

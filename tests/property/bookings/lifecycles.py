@@ -307,7 +307,7 @@ class Lifecycles:
         command = commands.Correct(self._new_id(), term, OPERATOR, "test", **fields)
         if self._random.random() < 0.4:
             period = self._choice([Period(to_hours(self._choice(PATTERNS))), Period(weeks=to_weeks([2, 3]))])
-            command = CorrectPlacements(*command, at=(period,))
+            command = CorrectPlacements(**command._asdict(), at=(period,))
         return self._send(command)[1]
 
     def _send(self, command):

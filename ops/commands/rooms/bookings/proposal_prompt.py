@@ -16,9 +16,8 @@ from ops.commands.terminal.abbreviations import room_list
 from ops.config.cluster_options import ClusterOptions
 from ops.services.bookings.book import NewBooking
 from ops.services.bookings.hold import plan_hold, plan_hold_answer
-from ops.services.bookings.submit import FOR_WHOLE_WEEK, were_hours_ignored
 from ops.services.plans import Actor
-from projections.rooms.commands import ACCEPTED, Proposal
+from projections.rooms.commands import Proposal
 from projections.rooms.domain.limits import HOLD_MS_MAX
 
 
@@ -41,8 +40,6 @@ def review_proposal(cluster: ClusterOptions, sender: Sender, booking: NewBooking
     for title, rooms in rooms_by_title.items():
         if rooms:
             click.echo(f"{title:<12} {len(rooms)}: {room_list(rooms, err=True)}", err=True)
-    if were_hours_ignored(request.fit, proposal.fit):
-        click.echo(FOR_WHOLE_WEEK, err=True)
     minutes = HOLD_MS_MAX // 60_000
     try:
         accept = ask_yes_no(f"They are held for {minutes} minutes. Take them?")
@@ -51,6 +48,4 @@ def review_proposal(cluster: ClusterOptions, sender: Sender, booking: NewBooking
             f"\nNothing was booked. The proposal expires within {minutes} minutes, which frees its rooms.", err=True
         )
         raise
-    result = sender.send(plan_hold_answer(actor, faculty_id, booking.id, accept=accept).command, role)
-    # Only the proposal repeats the request's days. A result without them seems to come from an older server.
-    return result._replace(days=proposal.days) if result.status == ACCEPTED else result
+    return sender.send(plan_hold_answer(actor, faculty_id, booking.id, accept=accept).command, role)

@@ -22,7 +22,6 @@ from nodes.rooms.wire.messages import NOT_ACTIVE, NOT_RETRIED, UNKNOWN, ProgramR
 from nodes.rooms.wire.schema import fields_of
 from ops.cluster.outage_advice import unreachable_cluster_advice
 from ops.commands.log.command_log import local_log
-from ops.commands.rooms.bookings.request_aliases import RequestCommand
 from ops.commands.rooms.bookings.request_prompts import resolve_mistake_warning
 from ops.commands.rooms.bookings.similar_names import refuse_similar_name
 from ops.commands.rooms.options.booking_fields import (
@@ -46,7 +45,6 @@ from ops.errors import REFUSED, UNREACHABLE, OperationError
 from ops.services.bookings.book import DatesOutsideTerms, NewBooking, ended_term_warning, plan_booking
 from ops.services.bookings.fields import BookingFields
 from ops.services.bookings.new_requests import booked_times
-from ops.services.bookings.submit import ignored_requirements_warning
 from ops.services.logged_settings import current_configuration
 from ops.services.plans import Actor
 from ops.text.formatting import printable_text
@@ -67,7 +65,7 @@ lazy from projections.rooms.queries.clashes import clashes_of_booking
 EXIT_CODES = {ACCEPTED: OK, UNAVAILABLE: UNREACHABLE, UNKNOWN: UNREACHABLE}
 
 
-@click.command(cls=RequestCommand)
+@click.command()
 @click.argument("program", type=NAME, required=False)
 @click.argument("classrooms", type=click.IntRange(0, 1_000), required=False)
 @click.argument("labs", type=click.IntRange(0, 1_000), required=False)
@@ -249,8 +247,6 @@ def _submit_request(
             echo("\n".join((*_result_lines(response, elapsed_ms, retry_command, advice, dates, chosen_term), *denial)))
     if response.status == UNKNOWN and exit_code != INTERRUPTED and output != JSON:
         print_outage(cluster)
-    if response.status == ACCEPTED and (note := ignored_requirements_warning(request, response)):
-        echo(note, err=True)
     is_in_current_term = response.status == ACCEPTED and request.term is None
     if is_in_current_term and (warning := ended_term_warning(config, config.current_term)):
         echo(f"warning: {printable_text(warning.text())}", err=True)

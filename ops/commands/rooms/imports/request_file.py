@@ -57,7 +57,6 @@ from ops.lists.request_import import RequestImport
 from ops.lists.request_rows import ROLES
 from ops.log.log_source import LogOutdated
 from ops.services.bookings.new_requests import booked_times
-from ops.services.bookings.submit import FOR_WHOLE_WEEK
 from ops.services.imports.bulk_submit import (
     BulkSubmission,
     current_rooms,
@@ -429,12 +428,7 @@ def _read_stored_receipts(preview: ListPreview, cluster: ClusterOptions) -> Mapp
 
 
 def _exit_status(submission: BulkSubmission, report: ImportReport) -> int:
-    """Return the exit status, after printing a note on ignored requirements and on unanswered requests."""
-    if submission.takes_whole_week:
-        echo(FOR_WHOLE_WEEK, err=True)
-    else:
-        for note in dict.fromkeys(submission.ignored_notes.values()):
-            echo(note, err=True)
+    """Return the exit status, after printing a note on unanswered requests."""
     if unanswered_count := len(submission.unresolved_requests):
         click.echo(
             f"{format_count(unanswered_count, 'request')} without an answer: run the same command again; "
@@ -443,7 +437,7 @@ def _exit_status(submission: BulkSubmission, report: ImportReport) -> int:
             err=True,
         )
         if submission.is_halted:
-            is_refused = submission.takes_whole_week or submission.mismatches or submission.move_refusal is not None
+            is_refused = submission.mismatches or submission.move_refusal is not None
             return REFUSED if is_refused else UNREACHABLE
         return INTERRUPTED if any(row.status == PENDING for row in report.rows) else UNREACHABLE
     return REFUSED if _has_refused_rows(report) or submission.is_halted else OK

@@ -22,7 +22,6 @@ from ops.services.bookings.effect_records import SectionEffect, effect_records
 from ops.services.closures.reopening import describe_remaining_closures
 from ops.services.days import DayRange
 from ops.services.json_types import Input, Receipt, to_api_receipt
-from ops.services.server_requests import ignored_start_date_warning
 from ops.web.api.endpoints import Name
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import ApiError, invalid_field_error
@@ -117,7 +116,7 @@ class CorrectionResult(msgspec.Struct):
     receipt: Annotated[Receipt | None, Meta(description="Null if nothing had to change.")]
     changes: list[AppliedChange]
     sections: Annotated[list[SectionEffect], Meta(description="The meetings that were added, moved or removed.")]
-    warning: Annotated[str | None, Meta(description="What an older server ignored, or rooms that stay closed.")]
+    warning: Annotated[str | None, Meta(description="Rooms that stay closed.")]
 
 
 async def correct_term(call: Call, parameters: CorrectionPath, body: Correction) -> CorrectionResult:
@@ -168,7 +167,7 @@ async def correct_term(call: Call, parameters: CorrectionPath, body: Correction)
             raise ApiError(409, f"this id was already used for another correction, event {seq}", code=CONFLICT)
     sections = effect_records(applied_effects(api.history, command, seq, today()))
     remaining_closures = describe_remaining_closures(api.history, correction, today()) if command.reopens else []
-    warning = ignored_start_date_warning(request, reply) or "; ".join(remaining_closures) or None
+    warning = "; ".join(remaining_closures) or None
     return CorrectionResult(to_api_receipt(reply.receipt), _applied_changes(reply.changes), sections, warning)
 
 

@@ -17,7 +17,7 @@ from ops.services.bookings.release import AlreadyCancelled, BookingRelease, plan
 from ops.services.days import DayRange
 from ops.services.errors import NotFound
 from ops.services.json_types import Receipt, to_api_receipt
-from ops.services.server_requests import command_to_request, ignored_start_date_warning
+from ops.services.server_requests import command_to_request
 from ops.web.api.endpoints import Name
 from ops.web.api.handler_context import Call
 from ops.web.api.problems import ApiError, forbidden_error
@@ -87,10 +87,9 @@ async def release_rooms(call: Call, parameters: ReleaseParameters) -> ReleaseRes
         reply = require_result(await api.commands.send_admin_command(plan.role, request, record, call.person))
         assert isinstance(reply, Res | TermChangeReply), "only a CIE is answered with CER"
         receipt = to_api_receipt(reply.receipt)
-        note = ignored_start_date_warning(request, reply)
         await wait_until_readable(api, receipt.seq if receipt else 0)
         effects = applied_effects(api.history, command, receipt.seq if receipt else 0, today())
-        note = note or (plain_reason(reply) if isinstance(reply, Res) else None)
+        note = plain_reason(reply) if isinstance(reply, Res) else None
     sections = effect_records(effects)
     if isinstance(command, Release):
         return ReleaseResult(transaction_id, "CANCELED", RELEASED, note, [], receipt, None, sections=sections)

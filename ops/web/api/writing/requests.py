@@ -16,7 +16,6 @@ from ops.services.bookings.book import NewBooking, ended_term_warning, plan_book
 from ops.services.bookings.hold import plan_hold
 from ops.services.bookings.new_requests import booked_times
 from ops.services.bookings.room_requests import requested_break_name
-from ops.services.bookings.submit import ignored_requirements_warning
 from ops.services.days import DayRange
 from ops.services.imports.bulk_submit import current_rooms
 from ops.services.json_types import Input, Receipt, to_api_receipt
@@ -151,8 +150,6 @@ async def _book_rooms(call: Call, booking: NewBooking) -> RequestResult:
         raise ApiError(409, "this id was already used with hold; send an answer instead", code=CONFLICT)
     record = partial(call.record_in_audit_trail, "asked for rooms", faculty=faculty_id, transaction=transaction_id)
     response = require_result(await api.commands.send_room_request(faculty_id, request, record, call.person))
-    if response.status == ACCEPTED:
-        response = response._replace(reason=ignored_requirements_warning(request, response))
     return await build_request_result(call, faculty_id, response)
 
 
@@ -211,7 +208,7 @@ async def _hold_rooms(call: Call, booking: NewBooking) -> RequestResult:
     reserve = plan_hold(lambda: api.history, api.config, call.person.actor, booking, finds_program=True).command
     if not owner:
         return await _send_reserve(call, reserve, "had rooms held")
-    if api.history.rules(reserve.term) is None:  # its servers may be too old to know requesters
+    if api.history.rules(reserve.term) is None:
         raise ApiError(409, "the term does not accept requests; ask an operator to set its rules", code=RULE_VIOLATION)
     result = await _send_reserve(call, reserve, "asked for rooms")
     result.owner = owner
@@ -236,7 +233,7 @@ async def _send_reserve(call: Call, reserve: Reserve, act: str) -> RequestResult
         reply.transaction_id,
         "HELD",
         code=None,
-        reason=ignored_requirements_warning(reserve, reply),
+        reason=None,
         rooms=rooms,
         receipt=None,
         until=deadline,

@@ -9,7 +9,7 @@ from urllib.parse import urlencode
 
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
-from starlette.responses import RedirectResponse, Response
+from starlette.responses import Response
 
 from nodes.config.cluster import ClusterConfig
 from ops.config import time_zone
@@ -185,19 +185,7 @@ def build_routes(
             import_lines=list_import_lines(config, history, translate, faculty_ids),
         )
 
-    async def redirect_to_day_grid(request: Request) -> Response:
-        """Redirect the list of free rooms of earlier releases to the day grid."""
-        params = request.query_params
-        grid = load_grid(request, time_zone.now())
-        hour = _parse_optional_int(params.get("hora", ""))
-        if hour is None or hour not in grid.day.total.free:
-            raise HTTPException(404)
-        return RedirectResponse(grid.free_rooms_url(hour, params.get("edificio")), 303)
-
-    return [
-        PageRoute(PATH, show_start_page, Access.STAFF),
-        PageRoute(f"{PATH}/libres", redirect_to_day_grid, Access.STAFF),
-    ]
+    return [PageRoute(PATH, show_start_page, Access.STAFF)]
 
 
 def _live_frame(request: Request) -> str | None:

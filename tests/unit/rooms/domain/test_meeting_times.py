@@ -4,7 +4,6 @@ from typing import Any
 
 import pytest
 
-from ops.services.bookings.submit import were_hours_ignored
 from ops.text.refusals import translate_refusal as refusal_in_words
 from ops.text.requests import result_reason_in_words
 from ops.text.translations import get_translations

@@ -29,9 +29,6 @@ from ops.web.views.links import BETWEEN_TERMS_PATH, RULES_PATH, absolute_url, is
 from ops.web.views.localization import refusal_in_words
 from ops.web.views.room_map import RoomMapBuilder
 from ops.web.views.rules_form import FIELD_GROUPS, format_rule_values, parse_rule_values, read_rule_values
-from projections.rooms.domain.term_rules import (
-    OPEN_TO,
-)
 from projections.rooms.queries.years import is_year
 
 
@@ -75,14 +72,11 @@ def build_routes(
         translate = translations_for(request)
         values = read_rule_values(await read_form(request))
         fields, errors = parse_rule_values(values, translate)
-        if is_year(history, term):  # the form of 0.10.0, which had no status for a year
+        if is_year(history, term):  # a year has no status
             new_status = None
         elif values["status"] in STATUSES:
             # Someone else may have changed the status since the form was shown.
             new_status = None if values["status"] == values["shown_status"] else values["status"]
-        elif not values["status"] and values["open_to"] in OPEN_TO:  # the form of 0.5.0
-            new_status = None
-            fields |= {"open_to": values["open_to"], "published": {"yes": True, "no": False}.get(values["published"])}
         else:
             raise HTTPException(400)
         action = PageAction(request, "set term rules", term=term)

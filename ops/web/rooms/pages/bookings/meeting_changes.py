@@ -244,7 +244,6 @@ def build_routes(
         return await redirect_to_preview(request, selected, RESCHEDULE_MEETING, reschedule, result_url)
 
     steps = (
-        build_step_route("alcance", preview_cancellation),  # kept for backward compatibility
         build_step_route("cancelar", preview_cancellation),
         build_step_route("mover", move_meeting),
         build_step_route("horario", reschedule_meeting),

@@ -20,7 +20,6 @@ from ops.services.bookings.book import NewBooking, find_spread_error, plan_booki
 from ops.services.bookings.fields import BookingFields
 from ops.services.bookings.hold import plan_hold
 from ops.services.bookings.new_requests import apply_date_range
-from ops.services.bookings.submit import were_hours_ignored
 from ops.services.days import DayRange
 from ops.services.imports.term_for_import import inherit_denied_row_origin
 from ops.text.dates import requested_times_in_words
@@ -63,12 +62,12 @@ FIT: Final = ("puestos", "necesita", "prefiere")
 
 FIELDS: Final = (
     "programa", "facultad", "salones", "laboratorios", "cuando", "semanas", "grupo", *FIT, "menos", "periodo", "id",
-    "entendido", "tambien", "desde", "hasta", "detalles", "detalles_de", "repite", "repartir",
+    "entendido", "tambien", "desde", "hasta", "detalles_de", "repite", "repartir",
 )  # fmt: skip
 """`entendido` holds the parsed meeting times that were shown to the user for confirmation. When a denied request is
 repeated, `tambien` has the names of its cross-listed sections, separated by tabs, and `desde` and `hasta` its days.
 `repite` is its number, if a list made it. `detalles_de` is the number of the request whose details are copied, which
-keeps notes out of URLs. Links of earlier releases have `detalles`, with each name and text separated by tabs."""
+keeps notes out of URLs."""
 
 VALUE_CHARS_MAX: Final = 3_000
 """The maximum length of a form value, enough for the longest list of dates; longer input is truncated."""
@@ -98,7 +97,7 @@ def build_routes(
         source = history.find_booking(int(number)) if number and _is_valid_count(number, history.seq) else None
         # A copy of a lecturer's note would be visible to every faculty.
         if source is None or source.owner:
-            return _parse_details_field(values)
+            return ()
         details = signed_in_user(request).reader.details_of(source)
         return details if source.room_count else headcount_as_seats(Requirements(details=details)).details
 
@@ -192,10 +191,7 @@ def build_routes(
         number = await wait_for_request_number(follower, faculty_id, values["id"])
         if number is None:
             return _redirect(WAITING, values)
-        query = (
-            "?semana=1" if response.status == ACCEPTED and were_hours_ignored(program_request.fit, response.fit) else ""
-        )
-        return RedirectResponse(f"{requests.PATH}/{number}{query}", 303)
+        return RedirectResponse(f"{requests.PATH}/{number}", 303)
 
     async def hold_for_review(request: Request) -> Response:
         """Hold rooms for a few minutes and show them, so that the user can accept or reject them."""
@@ -364,11 +360,6 @@ def _booked_times(values: Mapping[str, str], time_input: TimeInput, calendar: Te
 
 def _parse_cross_listed_names(values: Mapping[str, str]) -> tuple[str, ...]:
     return tuple(filter(None, values["tambien"].split("\t")))
-
-
-def _parse_details_field(values: Mapping[str, str]) -> NamedTexts:
-    parts = values["detalles"].split("\t")
-    return tuple(zip(parts[::2], parts[1::2], strict=False))
 
 
 def _is_valid_count(text: str, maximum: int) -> bool:

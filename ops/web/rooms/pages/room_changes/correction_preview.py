@@ -26,7 +26,6 @@ from ops.services.bookings.corrections import find_concurrent_changes
 from ops.services.bookings.missing_rooms import plan_room_search
 from ops.services.bookings.undo import plan_undo
 from ops.services.closures.closure_texts import closure_name, lifted_closure_in_words
-from ops.services.server_requests import ignored_start_date_warning
 from ops.text.actors import actor_in_words
 from ops.text.corrections import (
     closures_in_words,
@@ -146,7 +145,6 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
         if isinstance(answer, TermChangeReply):
             pending_correction.command = command
             pending_correction.result_seq = answer.receipt.seq if answer.receipt else 0
-            pending_correction.ignored_today = ignored_start_date_warning(message, answer) is not None
             if (
                 pending_correction.result_seq <= follower.history.seq
             ):  # otherwise the preview stays, which was applied exactly
@@ -335,8 +333,6 @@ def _summary_sentences(
     is_done = pending_correction.result_seq is not None
     if is_done:
         yield translate.translate_html("preview.applied")
-    if pending_correction.ignored_today:
-        yield translate.translate_html("preview.ignored_today")
     yield from outcome_sentences(kind, rows, pending_correction.sections, translate, is_done=is_done)
     if not (is_done or pending_correction.is_sent):
         yield translate.translate_html("preview.not_yet")

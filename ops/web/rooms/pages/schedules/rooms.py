@@ -53,7 +53,7 @@ from projections.rooms.queries.request_schedules import BookedTimes
 from projections.rooms.queries.room_status import FREE, SHARED
 
 _MAP_PARAMETERS: Final = ("aula", "cuando", "estado")
-"""The query parameters that only the map has. Links from earlier releases select it with them."""
+"""The query parameters that only the map has. A link with one of them selects the map."""
 
 _COLUMNS: Final = (
     "rooms.building",

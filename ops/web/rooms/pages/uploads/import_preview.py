@@ -341,8 +341,6 @@ class ImportView:
         submission, translate = self._import_job.submission, self._translate
         if submission is None or submission.is_complete:
             return ()
-        if submission.takes_whole_week:
-            return [translate("wishes.whole_week")]
         if submission.move_refusal is not None:
             return [self._describe_refused_moves(submission.move_refusal)]
         return [translate("wishes.silent")]

@@ -5,8 +5,8 @@ import pytest
 from nodes.rooms import wire
 from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.principals import faculty, principal
+from nodes.rooms.wire.message_versions import ignored_fields
 from nodes.rooms.wire.messages import DatesRequest, PlacementsRequest, ReleaseRequest, TermChangeReply
-from nodes.rooms.wire.older_releases import ignored_fields
 from projections.rooms.commands import Amendment, Days
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements

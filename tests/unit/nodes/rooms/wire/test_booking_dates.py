@@ -10,6 +10,7 @@ from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.server import worker_protocol
 from nodes.rooms.wire.field_types import HOURS
 from nodes.rooms.wire.fields import check_unknown_fields
+from nodes.rooms.wire.message_versions import ignored_fields, too_old_refusal
 from nodes.rooms.wire.messages import (
     InvalidMessage,
     PlacementsRequest,
@@ -20,7 +21,6 @@ from nodes.rooms.wire.messages import (
     Res,
     TermChangeReply,
 )
-from nodes.rooms.wire.older_releases import ignored_fields, too_old_refusal
 from nodes.rooms.wire.schema import fields_of
 from nodes.transport.encoding import DEPTH_MAX, Encoding, pack_single_payload
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, Days, Proposal, Reserve

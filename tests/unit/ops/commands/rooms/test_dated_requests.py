@@ -7,7 +7,6 @@ import pytest
 from nodes.rooms.clients.sender import Sender
 from nodes.rooms.wire.messages import ProgramRequest, Res
 from ops.commands.rooms.bookings import request as command
-from ops.services.bookings.submit import ignored_requirements_warning
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from tests.unit.ops.in_process_command import run as run_in_process
