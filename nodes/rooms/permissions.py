@@ -17,7 +17,6 @@ from nodes.transport.authorization import NOTHING, REQUESTS, RolePermissions
 from nodes.transport.listener_names import HEARTBEATS
 from projections.rooms.commands import Answer, Reserve
 from projections.rooms.directory.events import ImportAnswersSaved, ImportStarted
-from projections.rooms.directory.format_levels import SETTINGS_LEVEL
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.attribution import COMMAND, Attribution
 from projections.rooms.events import OPERATOR_ACTOR, is_operator
@@ -54,8 +53,6 @@ REVOCABLE_KINDS: Final = ("operator", "faculty")
 
 def is_refused_by_log(directory: Directory, owner: Principal, fingerprint: str) -> bool:
     """Return whether servers refuse a key because the log revokes it, whatever their allow-lists say."""
-    if not directory.revoked_keys or directory.format_level < SETTINGS_LEVEL:
-        return False
     return owner.kind in REVOCABLE_KINDS and (str(owner), fingerprint) in directory.revoked_keys
 
 

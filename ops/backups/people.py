@@ -29,7 +29,7 @@ def later_changes_of_people(restored: Directory, latest: Directory) -> list[even
     for faculty_id, name in latest.faculties.items():
         if faculty_id not in restored.faculties and faculty_actor(faculty_id) in roles:
             changes.append(events.FacultiesAdded(((faculty_id, name),)))
-    if changes and not restored.allows_people:
+    if changes and restored.format_level < POSITIONS_LEVEL:
         changes.insert(0, events.FormatLevelRaised(POSITIONS_LEVEL))
     return changes
 

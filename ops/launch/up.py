@@ -47,7 +47,7 @@ from ops.config.web_address import local_web_interface
 from ops.errors import OperationError
 from ops.launch.console import print_ready_cluster, print_started_machine, warn
 from ops.launch.event_monitor import EventMonitor
-from ops.services.logged_settings import describe_keys_ended_by_activation, fetch_logged_settings
+from ops.services.logged_settings import fetch_logged_settings
 from ops.services.server_requests import send_directory_change
 from ops.text.formatting import printable_text
 from ops.text.output_formats import JSON, TABLE
@@ -301,8 +301,6 @@ def _adopt_logged_settings(config: ClusterConfig, *, may_activate: bool) -> None
         if (name := settings.faculties.get(faculty.id, faculty.name)) != faculty.name:
             warn(printable_text(f"warning: faculty {faculty.id} was added as {name}; give {faculty.name} another id"))
     if may_activate and settings.format_level < NEWEST_LEVEL:
-        for warning in describe_keys_ended_by_activation(config):
-            warn(warning)
         try:
             send_directory_change(config, FormatLevelRaised(NEWEST_LEVEL), OPERATOR, "activate the cluster")
         except (OperationError, KeysError) as error:

@@ -51,12 +51,8 @@ class TermDetails(NamedTuple):
     time_zone: str | None = None
     listed_bookings: Mapping[tuple[int, str], Sequence[ListedBooking]] = frozendict()
     """This list's bookings and open denials, by each section's faculty id and name."""
-    stores_accounts: bool = True
-    """Whether the log's format level allows instructors' accounts."""
     booked_parts: Mapping[tuple[int, str], Sequence[BookedPart]] = frozendict()
     """The imported bookings of each section that has several, by faculty id and name."""
-    stores_assignments: bool = True
-    """Whether the log's format level allows instructors of only some meetings."""
     account_domains: tuple[str, ...] = ()
     """The university's domains, if any are configured."""
     timed_programs: frozenset[tuple[int, str]] = frozenset()
@@ -92,9 +88,7 @@ class ListOptions:
     duration: The minutes for which a meeting lasts if its row has a start, but neither an end nor a duration.
     week_numbers: What the plain numbers in a column of weeks count. By default, the column decides.
     is_own_export: Whether the file was recognized as an export of this term.
-    saved_answers: The answers of earlier imports, or None if the log cannot keep any.
-    keeps_titles: Whether the log's format level allows answers to be kept with their list's titles.
-    keeps_tables: Whether it allows the whole table of columns to be kept.
+    saved_answers: The answers of earlier imports, or None without a log.
 
     `read_with_answers` sets the remaining fields:
 
@@ -118,8 +112,6 @@ class ListOptions:
     rooms_and_instructors: Mapping[int, tuple[str, str]] | None = None
     dividing_rooms: Mapping[int, Sequence[str]] | None = None
     saved_answers: Sequence[ImportAnswersSaved] | None = None
-    keeps_titles: bool = True
-    keeps_tables: bool = False
     week_numbers: WeekNumbering | None = None
     is_own_export: bool = False
     books_all_rooms: bool = False

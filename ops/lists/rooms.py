@@ -112,7 +112,7 @@ def read_rooms(
     roles = {value_key(name): role for name, role in answers.roles}
     header = None
     earlier = KeptAnswers()
-    if directory is not None and directory.allows_column_tables:
+    if directory is not None:
         header = ListHeader(source, sheets, ROOMS)
         records = [record for record in directory.import_answers if ROOM_LISTS in record.faculty_ids]
         if best := max(filter(header.similarity, records), key=header.similarity, default=None):

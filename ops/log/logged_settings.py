@@ -12,7 +12,7 @@ def logged_settings_from_history(history: RequestHistory) -> LoggedSettings:
         if term.closed_seq is None and (calendar := term.calendar_at(history.seq)):
             last_days[name] = str(calendar.last)
     return LoggedSettings(
-        is_active=directory.is_active,
+        is_known=directory.is_active,
         term=directory.current_term,
         faculties=dict(directory.faculties),
         format_level=directory.format_level,

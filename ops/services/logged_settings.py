@@ -20,14 +20,12 @@ def fetch_logged_settings(config: ClusterConfig) -> LoggedSettings | None:
     settings = None
     for status in fetch_server_statuses(config):
         faculties = {int(faculty_id): name for faculty_id, name in status.get("added_faculties", {}).items()}
-        is_active = status.get("activated", False)
-        level = status.get("format_level", int(is_active))  # release 0.3.0 reports only the activation
         terms_with_rules = tuple(status.get("terms_with_rules", ()))
         settings = LoggedSettings(
-            is_active=is_active,
+            is_known="format_level" in status,
             term=status.get("current_term"),
             faculties=faculties,
-            format_level=level,
+            format_level=status.get("format_level", 0),
             terms_with_rules=terms_with_rules,
             time_zone=status.get("time_zone"),
             last_days=status.get("last_days", {}),
@@ -43,15 +41,6 @@ def fetch_revoked_allowed_keys(servers: Iterable[ServerConfig]) -> dict[str, str
     for server in servers:
         owners |= (fetch_status(server.http) or {}).get("revoked_allowed_keys", {})
     return owners
-
-
-def describe_keys_ended_by_activation(config: ClusterConfig) -> list[str]:
-    """Return a warning for each revoked key that works only until the cluster is activated."""
-    return [
-        f"warning: the log revokes key {fingerprint} of {owner}, but a server still allows it; the activation ends it, "
-        f"so if it is in use, run `aulario keys rotate {owner}` on its machine"
-        for fingerprint, owner in sorted(fetch_revoked_allowed_keys(config.servers).items())
-    ]
 
 
 def current_configuration(cluster: ClusterOptions, log: LocalLog | None = None) -> ClusterConfig:

@@ -6,7 +6,7 @@ another. Until the log has been read once, pages are refused even if there is no
 The public timetable needs no grant, so it is refused only if a primary has newer events. If no primary responds, every
 interface would refuse, and the last known timetable is better than none.
 
-Before format level 3 and with NATS, the primary is not asked, and a ready interface may be a few seconds behind the one
+With NATS, the primary is not asked, and a ready interface may be a few seconds behind the one
 that served a browser's previous page. So each page leaves its log position in a cookie, and the next page waits for
 that position. Otherwise a booking could vanish between its form and the redirect to its page.
 """
@@ -123,7 +123,7 @@ class ReadinessMiddleware:
 
     def _should_refuse(self) -> bool:
         """Return whether grant holders have another interface to try. If not, outdated pages are better than none."""
-        return self._has_peers and self._config.logged.is_active
+        return self._has_peers and self._config.logged.is_known
 
     def _is_for_public_timetable(self, scope: Scope) -> bool:
         """Return whether a request is under /horario, where a signed-in user counts as a visitor."""

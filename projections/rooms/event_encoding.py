@@ -67,7 +67,7 @@ def fields_version(stored_version: int) -> int:
 def event_of(record: Record, actor: str, request_id: str | bytes) -> Event:
     """Wrap `record` in an `Event`, using the lowest version that can represent it.
 
-    This keeps the log readable by older releases, which halt at a version that they do not know.
+    During an upgrade, the previous release would halt at a version that it does not know.
     """
     version, fields = lowest_version(record)
     return new_tuple(Event, (type(record).__name__, version, actor, request_id, fields))

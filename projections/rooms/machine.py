@@ -146,6 +146,7 @@ class RoomsMachine:
             decision = decide(command, now_us)
         else:
             decision = decide_attributed(state.directory, command, now_us, decide)
+        # The event that raises an old log's level must not get a moment, which that level does not allow.
         if state.directory.format_level < MOMENTS_LEVEL or not isinstance(decision, Accepted):
             return decision
         stamped_events = [with_moment(event, moment, **stamp_fields) for event in decision.events]

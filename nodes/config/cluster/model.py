@@ -227,11 +227,11 @@ class ServiceConfig:
 class LoggedSettings(NamedTuple):
     """The settings that the replicated log records, which take precedence over the file.
 
-    `is_active` is true from the first `format_level` on. `faculties` has the added faculties' names by id.
-    `last_days` has the last day of each open term with dates, as YYYY-MM-DD.
+    `is_known` is false until they have been read from a server or a log. `faculties` has the added faculties' names
+    by id. `last_days` has the last day of each open term with dates, as YYYY-MM-DD.
     """
 
-    is_active: bool = False
+    is_known: bool = False
     term: str | None = None
     faculties: Mapping[int, str] = frozendict()
     format_level: int = 0

@@ -41,7 +41,7 @@ def request_list(
             return
         addressed = []
         for faculty_id, request in requests:
-            _, request = address(sender.config, sender.caller, principals.program(faculty_id), request)
+            _, request = address(sender.caller, principals.program(faculty_id), request)
             addressed.append((faculty_id, request))
         # The first request goes alone, so that its result can show an outdated plan before the others are in flight.
         if send_in_order(sender.direct, addressed[:1], 1, on_result):

@@ -7,7 +7,6 @@ from nodes.config.cluster import ClusterConfig
 from nodes.rooms.principals import OPERATOR, Principal
 from nodes.rooms.wire.messages import ProgramRequest, ServerRequest
 from projections.rooms.commands import Answer, Reserve
-from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 from projections.rooms.domain.attribution import Attribution
 
 
@@ -37,14 +36,13 @@ def key_for_primary(
 
 
 def address[Message: ServerRequest | ProgramRequest](
-    config: ClusterConfig, caller: SenderIdentity, role: Principal, message: Message
+    caller: SenderIdentity, role: Principal, message: Message
 ) -> tuple[Principal, Message]:
     """Return the key for a message in this role, and the message with the attribution that the key may claim."""
     key = caller.key or role
     attribution = caller.person if caller.key or key.kind == "operator" else Attribution()
     if key.kind == "web" and role != key:
-        is_hold = isinstance(message, Reserve | Answer) and config.logged.format_level >= MOMENTS_LEVEL
-        if is_hold or role.kind == "program":
+        if isinstance(message, Reserve | Answer) or role.kind == "program":
             role = caller.operator or role
         attribution = attribution._replace(role=str(role))
     if message.attribution is not None:

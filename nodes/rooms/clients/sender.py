@@ -102,7 +102,7 @@ class Sender:
     def for_command(cls, config: ClusterConfig) -> Sender:
         """Return a sender that may request rooms as the operator, if that key is here and allowed."""
         sender = cls(config)
-        if config.logged.is_active:  # before the activation, only faculties give ids to programs
+        if config.logged.is_known:  # otherwise this machine may reach only the faculties
             with suppress(KeysError):
                 security = sender.security(OPERATOR)
                 if isinstance(security, NoSecurity) or any(
@@ -162,7 +162,7 @@ class Sender:
     def send(self, message: Answer, role: Principal) -> Res: ...
     def send(self, message: RegistrarRequest | Reserve | Answer, role: Principal) -> RegistrarAnswer | Proposal:
         """Send a message to the primary, and return its answer."""
-        key, message = address(self.config, self.caller, role, message)
+        key, message = address(self.caller, role, message)
         started_us = read_clock().boot_us
         [answer] = self._ask_primary(key, [message])
         self.elapsed_us += read_clock().boot_us - started_us
@@ -173,7 +173,7 @@ class Sender:
 
         Consecutive releases, and consecutive reinstatements, travel together and must not depend on each other.
         """
-        addressed = (address(self.config, self.caller, role, message) for message, role in messages)
+        addressed = (address(self.caller, role, message) for message, role in messages)
         sent_count = 0
         for (key, kind), pairs in groupby(addressed, lambda pair: (pair[0], type(pair[1]))):
             # A correction both frees and takes rooms, so it may depend on the previous one.
@@ -191,7 +191,7 @@ class Sender:
     def submit(self, faculty_id: int, request: ProgramRequest) -> Future[Res]:
         """Request rooms on the open connection, without waiting."""
         assert self.direct is not None
-        _, request = address(self.config, self.caller, principals.program(faculty_id), request)
+        _, request = address(self.caller, principals.program(faculty_id), request)
         return self.direct.submit(faculty_id, request)
 
     def request_rooms(
@@ -232,7 +232,7 @@ class Sender:
         ]
 
     def _request_from_primary(self, faculty_id: int, request: ProgramRequest, key: Principal) -> Res:
-        _, request = address(self.config, self.caller, principals.program(faculty_id), request)
+        _, request = address(self.caller, principals.program(faculty_id), request)
         booking = build_booking(self.config, configured_program_ids(self.config), faculty_id, request)
         result = self.send(booking, key)
         return self.send(build_acceptance(booking), key) if isinstance(result, Proposal) else result

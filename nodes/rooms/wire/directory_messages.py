@@ -153,7 +153,6 @@ _GRANT: Final = declare_message(
 )
 
 _CHANGES: Final = (
-    declare_message(events.DirectoryActivated, "activar"),
     declare_message(events.FormatLevelRaised, "formato", Field("nivel", "level", NUMBER)),
     declare_message(events.GrantCreated, "conceder", Field("concesion", "grant", record_type(_GRANT))),
     declare_message(

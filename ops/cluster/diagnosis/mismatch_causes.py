@@ -8,7 +8,7 @@ from ops.cluster.diagnosis.cause import DetectedCause, Text, abbreviate_list
 from ops.cluster.diagnosis.observations import Observations
 from ops.cluster.session_key import SESSION_KEY_FILE
 from ops.cluster.status_polling import Plain
-from projections.rooms.directory.format_levels import NEWEST_LEVEL, SETTINGS_LEVEL
+from projections.rooms.directory.format_levels import NEWEST_LEVEL
 
 ALLOW_LISTS: Final = "allow-lists"
 """Explained like a process, so that a rejected key hides the difference between the allow-lists."""
@@ -18,7 +18,7 @@ _CONNECTION_SETTINGS: Final = ("security", "servers", "witness")
 
 def find_rejected_keys(cluster: Observations) -> Iterator[DetectedCause]:
     """Yield a cause for each machine that uses a revoked key, ignores key files, or has not allowed a new key."""
-    # The observer's files stand in for processes of its machine that are stopped, or too old to report their keys.
+    # The observer's files stand in for processes of its machine that are stopped.
     reports = [(cluster.observer["machine"], cluster.observer)]
     reports += [(cluster.machine_of[label], process) for label, process in cluster.processes.items()]
     reports = [(machine, report) for machine, report in reports if report.get("allowed_keys")]
@@ -28,8 +28,7 @@ def find_rejected_keys(cluster: Observations) -> Iterator[DetectedCause]:
             creation_times |= keys
 
     primary = cluster.servers.get(cluster.primary or "", {})
-    is_log_enforced = (primary.get("format_level") or 0) >= SETTINGS_LEVEL
-    refused_keys = (is_log_enforced and primary.get("revoked_allowed_keys")) or {}
+    refused_keys = primary.get("revoked_allowed_keys") or {}
 
     replaced = set()
     revoked = {label for label, process in cluster.processes.items() if process["key"] in refused_keys}
@@ -47,7 +46,7 @@ def find_rejected_keys(cluster: Observations) -> Iterator[DetectedCause]:
                 revoked.add(label)
             elif allowed is None or creation_times.get(key, "") > max(allowed.values()):
                 unknown_by_machine.setdefault(machine, {})[label] = key
-            elif key in creation_times:  # an earlier release does not report it
+            elif key in creation_times:
                 replaced.add(label)
 
     option = cluster.observer["cluster_option"]
@@ -179,7 +178,7 @@ def find_different_allow_lists(cluster: Observations) -> Iterator[DetectedCause]
 def find_unfinished_upgrade(cluster: Observations) -> Iterator[DetectedCause]:
     if cluster.primary is None:
         return
-    level = cluster.servers[cluster.primary].get("format_level")  # a chat and earlier releases report none
+    level = cluster.servers[cluster.primary].get("format_level")  # a chat reports none
     if level is not None and level < NEWEST_LEVEL:
         step = Text("finish_upgrade", option=cluster.observer["cluster_option"])
         problem = Text("upgrade_unfinished", level=level, newest=NEWEST_LEVEL)
@@ -198,7 +197,7 @@ def _find_outliers(cluster: Observations, field: str) -> dict[str, tuple[list[st
     """
     reporters: dict[str, dict[str, list[str]]] = {}
     for label, process in cluster.processes.items():
-        for name, digest in (process[field] or {}).items():  # earlier releases report none
+        for name, digest in (process[field] or {}).items():
             if field == "configuration_digests" and name in _pending_settings(process):
                 continue  # otherwise the outdated processes would outvote those that have restarted
             reporters.setdefault(name, {}).setdefault(digest, []).append(label)

@@ -7,7 +7,7 @@
     web/revoked/ID               a grant's revocation
     web/revoked-keys/FINGERPRINT a key's revocation
 
-Until a cluster is activated, these files are its only record of grants, and earlier releases can read the first four.
+Until a new cluster has first served, these files are its only record of grants.
 """
 
 import fcntl

@@ -15,7 +15,6 @@ from ops.cluster.grants.store import GrantStore
 from ops.commands.cluster.grants import open_grant_log
 from ops.commands.terminal.wrapping import echo
 from ops.errors import OperationError
-from projections.rooms.directory.format_levels import SETTINGS_LEVEL
 
 
 class LoggedRevocation(NamedTuple):
@@ -62,5 +61,4 @@ def log_key_revocations(
             err=True,
         )
         return LoggedRevocation(tokens)
-    is_log_enforced = log.directory.format_level >= SETTINGS_LEVEL
-    return LoggedRevocation(tokens, owner.kind in REVOCABLE_KINDS and is_log_enforced)
+    return LoggedRevocation(tokens, owner.kind in REVOCABLE_KINDS and log.is_active)

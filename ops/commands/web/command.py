@@ -1,15 +1,19 @@
 """`aulario web`: serve a cluster's web interface, and manage its sign-in links, API tokens and calendar feeds."""
 
 import sys
+from contextlib import suppress
 from pathlib import Path
 
 import click
 
 from es.name_validation import clean_text
-from nodes.config.cluster import CURVE, ClusterConfig
+from nodes.config.cluster import CURVE, ROOMS, ClusterConfig
+from nodes.keys.key_file import KeysError
+from nodes.keys.key_management import create_missing_keys
 from nodes.keys.principals import Principal
 from nodes.keys.secret_keys import has_secret, load_secret
 from nodes.process.service import ignore_hangup_without_terminal, with_priority
+from nodes.rooms import principals
 from nodes.rooms.principals import REQUESTER
 from ops.cluster.listen_address import IpAddress, format_host_and_port, is_exposed, open_listeners
 from ops.cluster.sign_in_codes import create_sign_in_code, sign_in_link_command
@@ -93,6 +97,10 @@ def web(
     directory = directory.absolute()
     config = load_configuration(directory, None)
     interface = local_web_interface(config, server)
+    if config.security == CURVE and config.application == ROOMS:
+        # A cluster that an early release created has no such key. Pages report a key that is still missing.
+        with suppress(KeysError, OSError):
+            create_missing_keys(config.keys, [principals.web(interface.name)])
     http_address = listen if config.web.certificate is None else None
     with (
         open_listeners("the web server", http_address, interface.port) as listeners,

@@ -16,8 +16,6 @@ from ops.services.logged_settings import current_configuration
 from ops.text.formatting import printable_text
 from ops.text.translations import get_translations
 from ops.web.mail.relay import Draft, MailError, MessageRefused, Relay, build_message
-from projections.rooms.directory.commands import NOT_ACTIVATED_REASON
-from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 
 
 @click.group()
@@ -74,8 +72,6 @@ def _print_notes(config: ClusterConfig, settings: MailConfig) -> None:
     """Say who will get no mail although the relay works."""
     if not settings.enabled:
         echo("note: no notices are sent, because mail.enabled is false", err=True)
-    if config.logged.is_active and config.logged.format_level < MOMENTS_LEVEL:
-        echo(f"note: no notices are sent, because {NOT_ACTIVATED_REASON}", err=True)
     if settings.domain is None:
         echo(
             "note: without mail.domain, only requesters whose name is an address get mail, and instructors get none",

@@ -55,7 +55,7 @@ def oidc(directory: Path) -> None:
             if spans_machines(config):
                 echo("next: copy this key and the client secret to every other server's machine", err=True)
         click.echo(f"session key: {sessions.load_key().fingerprint}")
-        sessions.check_format_level()
+        sessions.require_log()
     except SignInUnavailable as error:
         raise OperationError(str(error), REFUSED) from None
 

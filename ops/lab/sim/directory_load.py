@@ -1,7 +1,7 @@
 """Simulated rooms workload with two web interfaces that change the directory and book rooms for their users.
 
 The interfaces race to redeem the same links and to import the same term, and use grants after their revocation.
-They raise the format level after the first round, and then also release and reinstate bookings in a term with dates.
+They also release and reinstate bookings in a term with dates.
 In a term with rules, they race to answer each other's requests. They also bind and remove the same person.
 """
 
@@ -140,7 +140,7 @@ class DirectoryLoad(RoomsLoad):
             return ChangeDirectory(f"web-{next(self._request_ids)}", event, actor)
 
         role = faculty_actor(ADDED_FACULTY)
-        yield build_change_command(events.DirectoryActivated())
+        yield build_change_command(events.FormatLevelRaised(NEWEST_LEVEL))
         yield build_change_command(events.FacultiesAdded(((ADDED_FACULTY, "added faculty"),)))
         while True:
             # An interface that starts before the latest link was redeemed creates the same link, and races for it.
@@ -177,8 +177,6 @@ class DirectoryLoad(RoomsLoad):
                 answer = yield request
                 if answer.code != INVALID_GRANT:
                     raise InvariantViolation("I6", f"{request} got {answer} after its grant was revoked")
-            # Only now, so that the first round runs at the level of the previous release.
-            yield build_change_command(events.FormatLevelRaised(NEWEST_LEVEL))
             # The interfaces compete for the mail. The audit checks which positions the primary accepts.
             seq = self._answered_seqs[name]
             position = events.MailPositionSaved("simulated", str(-name), MAIL_LEASE_MS, seq, seq, is_finished=True)

@@ -24,7 +24,8 @@ from projections.rooms.commands import (
     TermChangeResult,
 )
 from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import DirectoryActivated
+from projections.rooms.directory.events import FormatLevelRaised
+from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.requirements import NO_SUCH_ROOM, Requirements
 
@@ -74,10 +75,8 @@ class OperatorChangesLoad(RoomsLoad):
     def start(self, cluster: SimulatedCluster) -> None:
         """Start the clients and schedule the operator's first command."""
         super().start(cluster)
-        # Until the activation, the newer amendments are refused. Some schedules stay in that state.
-        if self.random.random() < 0.75:
-            activation = ChangeDirectory("activate", DirectoryActivated(), REGISTRAR)
-            cluster.call_later(0, self._issue_command, self.registrar, activation)
+        activation = ChangeDirectory("activate", FormatLevelRaised(NEWEST_LEVEL), REGISTRAR)
+        cluster.call_later(0, self._issue_command, self.registrar, activation)
         cluster.call_later(self.random.randint(*CORRECTION_US), self._send_random_operator_command)
 
     def _issue_command(self, client: SimulatedClient, command: commands.Command) -> None:

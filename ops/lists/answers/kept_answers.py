@@ -4,7 +4,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from hashlib import sha256
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 from ops.diagnostic import Diagnostic
 from ops.lists.answers.answer_lookup import (
@@ -72,9 +72,6 @@ from projections.rooms.directory.import_answers import (
 from projections.rooms.domain.origin import FIELD_BY_MEANING
 from projections.rooms.planning.matching.unstated_fields import WITHDRAWN
 
-_TABLE_ROLES: Final = (CROSS_LISTING, STATUS, SKIP_FLAG)
-"""The roles that need format level 5. An older release would take them for room features."""
-
 
 def read_with_answers(
     source: DecodedFile,
@@ -83,14 +80,13 @@ def read_with_answers(
     read: Callable[[ListOptions], RequestImport],
 ) -> RequestImport:
     """Call `read` with the given and the kept answers."""
-    if not (options.saved_answers or any(answers) or options.keeps_tables):
+    if options.saved_answers is None and not any(answers):
         return _with_name_note(read(options))
     known, options = _collect_answers(source, options, answers)
     table_options, table_notes = _choose_table(source, options, known)
     reading = _read_with_table(read, options, table_options, table_notes, known)
     notes = _describe_answers(reading, options, known)
-    needs_table = any(role in _TABLE_ROLES for role in known.given_roles.values())
-    if options.saved_answers is None or (needs_table and not options.keeps_tables):
+    if options.saved_answers is None:
         notes.insert(0, Diagnostic("answers_not_kept"))
     change = None
     if options.saved_answers is not None and reading.result.requests:
@@ -148,8 +144,6 @@ def _collect_answers(
     """Return the answers about a list, and the options with their meanings."""
     header = ListHeader(source, options.sheets)
     given_roles = {value_key(name): role for name, role in answers.roles}
-    if not options.keeps_tables:
-        given_roles |= {key: UNUSED_OR_STATUS for key, role in given_roles.items() if role == IGNORED}
     records = [record for record in options.saved_answers or () if ROOM_LISTS not in record.faculty_ids]
     found, tables = find_kept_answers(source, options, header, records, given_roles)
     earlier, disputed_keys = merge_answers(found, tables, header)
@@ -281,11 +275,12 @@ def _decide_what_to_keep(
     """Return the record that the import must log, or None if the kept answers stay as they are."""
     header, answers, found, earlier = known.header, known.answers, known.found, known.earlier
     result, kept = reading.result, reading.kept
-    keeps_titles = options.keeps_titles and header.has_titles and any(column.title for column in result.columns)
+    keeps_titles = header.has_titles and any(column.title for column in result.columns)
     kept = kept._replace(meanings=[*result.meanings, *known.waiting])
     # Filing the answers under the earlier list's digest replaces that list's.
     record = ImportAnswersSaved(found[0].record.header if found else header.digest, ())
-    if options.keeps_tables and keeps_titles:
+    needs_saving = False
+    if keeps_titles:
         withdrawn_keys = {*reading.passed_on, *known.given_roles} & reading.missing_roles.keys()
         lost_keys = {
             key for key, role in reading.missing_roles.items() if role and not kept.roles[key]
@@ -300,9 +295,6 @@ def _decide_what_to_keep(
                 record = record._replace(header=sha256(record.header.encode()).hexdigest()[:32])
         has_new_roles = kept.table.items() - earlier.table.items() or {*kept.earlier_tables} - {*earlier.earlier_tables}
         needs_saving = bool(has_new_roles or lost_keys or known.lacks_table) and not reading.disputed_keys
-    else:  # answers of earlier releases get their titles now, before the header changes
-        needs_saving = keeps_titles and len(found) == 1 and not found[0].record.titles
-        needs_saving = needs_saving and known.faculty_ids <= {*found[0].record.faculty_ids}
     if not (any(answers) or needs_saving):
         return None
     if not any(answers) and any(each.meanings for each in found):
@@ -365,15 +357,10 @@ def _record_to_save(
     columns = (options.columns or "") if answers.keeps_columns else kept.columns
     if header is None:
         columns = format_columns_option(result.columns) if answers.roles else columns
-        if not options.keeps_tables:
-            columns = ",".join(IGNORED if role.strip() in _TABLE_ROLES else role for role in columns.split(","))
         meanings = tuple((answer.column, answer.value, answer.meaning) for answer in result.meanings)
         return record._replace(columns=columns, meanings=meanings)
     roles = kept.roles | (header.roles_of(columns) if columns else {})
     roles |= {value_key(name): role for name, role in answers.roles}
-    if not options.keeps_tables:
-        older_roles = {UNUSED_OR_STATUS: IGNORED, **dict.fromkeys(_TABLE_ROLES, "")}
-        roles = {key: older_roles.get(role, role) for key, role in roles.items()}
     record = record._replace(lists_exams=lists_exams(table, options, kept.table))
     return header.fill_record(record, kept._replace(roles=roles))
 

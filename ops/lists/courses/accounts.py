@@ -26,14 +26,10 @@ class AccountsReader:
     def __init__(self, table: DetectedTable, notes: Diagnostics, term: TermDetails) -> None:
         self._columns = table.extra_column_indexes(ACCOUNTS)
         self._notes = notes
-        stores_accounts = term.stores_accounts
-        self._stores_assignments = term.stores_assignments
         self._domains = term.account_domains
         for index in self._columns:
-            notes.add("stored_accounts" if stores_accounts else "accounts_need_upgrade", table.title(index))
-        if not stores_accounts:
-            self._columns = ()  # the primary would refuse rows that earlier releases imported
-        elif not self._columns:
+            notes.add("stored_accounts", table.title(index))
+        if not self._columns:
             for index in table.column_indexes(IGNORED):
                 if index not in table.extra_fields and any(map(account_of, table.distinct_cells(index))):
                     notes.add("unused_addresses", table.title(index))
@@ -56,7 +52,7 @@ class AccountsReader:
         calendar: TermCalendar | None,
     ) -> Requirements:
         """Give each account of a section the meetings of its own rows."""
-        if len(rows) == 1 or not (self._columns and self._stores_assignments):
+        if len(rows) == 1 or not self._columns:
             return section
         has_same_hours = len({schedule.hours for schedule in schedules}) == 1
         has_same_days = len({(schedule.weeks, schedule.first, schedule.last) for schedule in schedules}) == 1

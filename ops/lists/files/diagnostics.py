@@ -10,7 +10,7 @@ WARNINGS: Final = frozenset((
     "long_meeting", "dates", "other_weekday", "widened_dates", "unused_enrollment", "larger_unused",
     "unread_enrollment", "unused_dates", "weekly_row", "many_dates", "offset_ignored", "unused_times",
     "parallel_rows", "room_differs", "extra_cells", "far_cells", "other_sheet_row", "unused_days",
-    "nameless_meeting", "bad_account", "many_accounts", "accounts_need_upgrade", "week_counts", "unused_labs",
+    "nameless_meeting", "bad_account", "many_accounts", "week_counts", "unused_labs",
     "outside_domain", "unused_column", "kept_skip", "su_is_sunday", "compact_start", "doubtful_weeks",
     "unused_calendar_weeks", "one_day_range", "unread_days", "unread_dates", "split_calendar_weeks",
     "other_term_dates", "recess_counted_by_default", "room_not_booked",

@@ -92,10 +92,10 @@ def find_spread_error(room_count: int, seats: int | None) -> str | None:
 def plan_booking(
     read_history: ReadHistory, config: ClusterConfig, actor: Actor, booking: NewBooking
 ) -> CommandPlan[ProgramRequest]:
-    """Plan a booking. Only dates and events need the history. Raises InvalidInput or Forbidden."""
+    """Plan a booking. Only dates need the history. Raises InvalidInput or Forbidden."""
     role = actor.require_role(principals.program(booking.faculty))
     request, notes = build_request(read_history, config, booking)
-    if booking.is_event and read_history().directory.allows_events_program:
+    if booking.is_event:
         request = request._replace(program=EVENTS_PROGRAM)
     return CommandPlan(request, role, notes)
 

@@ -125,7 +125,7 @@ class _Reopening:
         seqs = [seq for seq in reversed(booking.revision_seqs) if seq in self._lifted_closures_by_seq]
         if not seqs or booking.ended_seq:
             return
-        counts_seats = booking.headcount and self._history.directory.allows_spreading
+        counts_seats = bool(booking.headcount)
         build_moves = self._build_moves_of_exam if counts_seats else self._build_moves_to_former_rooms
         for room, destination, times, _ in build_moves(booking, seqs):
             old_room = "" if room is None else self._room_ids[room]

@@ -34,9 +34,9 @@ def plan_hold(
             config, faculty_id, booking.term, booking.rooms[0], program, request.fit or ANY, booking.id
         )
         return CommandPlan(reserve, role, notes)
-    # The primary finds a program by its name, but only after the activation, and only by the registered name.
+    # The primary finds a program by its name, but only by the registered name.
     program_id = None
-    if finds_program or not config.logged.is_active:
+    if finds_program:
         with suppress(OperationError, LogError, LogOutdated, PermissionError):  # a hold needs no log
             program_id = read_history().find_program_id(faculty_id, program)
     if program_id is not None:

@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import Any
 
 from es.codec import LogEntry
-from ops.errors import REFUSED, OperationError
 from ops.log.reader import open_log_readonly
 from ops.log.subprocess_reader import call_in_child_process
 from ops.services.erasure.event_parts import EventPart, personal_texts_in
@@ -17,10 +16,8 @@ from ops.services.erasure.logs import Progress, read_chunks
 from ops.services.erasure.mentions import ERASED_TEXT
 from ops.services.erasure.rewrite import LogRewriter
 from ops.text.reasons import is_own_reason
-from projections.rooms.directory.commands import NOT_ACTIVATED_REASON
 from projections.rooms.directory.events import ErasureOrdered, ImportAnswersSaved, MailPositionSaved
 from projections.rooms.directory.state import Directory
-from projections.rooms.domain.event_declarations import required_level
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CONFIRMED, DENIED
 from projections.rooms.personal_data import ACCOUNT, DIGEST, TEXT
@@ -52,8 +49,6 @@ def _preview_log(data: Path, orders: Sequence[ErasureOrdered], today: date, prog
         for batches in read_chunks(log, progress, "searching events"):
             for batch in batches:
                 rewriter.rewrite(batch)
-    if rewriter.history.directory.format_level < required_level(ErasureOrdered):
-        raise OperationError(f"cannot order an erasure: {NOT_ACTIVATED_REASON}", REFUSED)
     return rewriter.finish(today)
 
 

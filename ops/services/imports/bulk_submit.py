@@ -41,7 +41,6 @@ from ops.text.room_ranges import abbreviate_room_ids
 from projections.rooms.commands import ACCEPTED, OVERTAKEN, RELEASED, UNAVAILABLE, CorrectPlacements, Result
 from projections.rooms.directory.commands import INVALID_GRANT, SUPERSEDED
 from projections.rooms.directory.events import ImportAnswersSaved, ImportStarted
-from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.planning.imported_request import ImportedRequest
@@ -204,11 +203,11 @@ class BulkSubmission:
         """Log the start of the import, which stops earlier imports for its term and faculties. Return the event.
 
         A list that was sent recently with the same options continues that import. Return 0 if it has already started or
-        changes nothing, or if that needs an activation or a key. Raise like `send`.
+        changes nothing, or if this machine lacks a key or cannot reach the servers. Raise like `send`.
         """
         faculty_ids = {request.faculty_id for request in self.unresolved_requests} | set(self.preview.changed_faculties)
         faculty_ids = faculty_ids or {move.change.faculty_id for move in self._moves}
-        if self.import_id or not self._sender.config.logged.is_active:
+        if self.import_id or not self._sender.config.logged.is_known:
             return 0
         if not faculty_ids and not self.preview.continuable:  # an unchanged nightly list needs no digest
             return 0
@@ -453,8 +452,7 @@ class BulkSubmission:
                 self._withdraw_part(part.wish)
 
     def _withdraw_part(self, request: ImportedRequest | SupersededAllocation) -> bool:
-        is_undo = self._sender.config.logged.format_level >= MOMENTS_LEVEL
-        seq = self._release_allocation(request.transaction_id, request.faculty_id, IMPORT_UNDONE, is_undo=is_undo)
+        seq = self._release_allocation(request.transaction_id, request.faculty_id, IMPORT_UNDONE, is_undo=True)
         self.results.pop(request.transaction_id, None)
         return bool(seq)
 

@@ -35,13 +35,11 @@ class ReadOptions(NamedTuple):
 
 
 class ListReader(NamedTuple):
-    """The reader of a term's lists. `saved_answers` is None if there is no log, or it cannot keep answers yet."""
+    """The reader of a term's lists. `saved_answers` is None if there is no log."""
 
     term: str
     details: TermDetails
     saved_answers: Sequence[ImportAnswersSaved] | None
-    keeps_titles: bool
-    keeps_tables: bool = False
     list_name: str = ""
     log: ImportLog | None = None
 
@@ -51,17 +49,8 @@ class ListReader(NamedTuple):
     ) -> ListReader:
         """Return the reader of a term. `config` is needed unless the history has the term."""
         details = term_details(history, config, term, list_name)
-        if history is None:
-            return ListReader(term, details, saved_answers=None, keeps_titles=False, list_name=list_name or "")
-        directory = history.directory
-        return ListReader(
-            term,
-            details,
-            saved_answers=directory.import_answers if directory.allows_import_answers else None,
-            keeps_titles=directory.allows_answers_by_title,
-            keeps_tables=directory.allows_column_tables,
-            list_name=list_name or "",
-        )
+        saved_answers = None if history is None else history.directory.import_answers
+        return ListReader(term, details, saved_answers, list_name or "")
 
     def with_log(self, log: ImportLog) -> ListReader:
         """Return a reader that recognizes the term's own exports. Other files cause no query."""
@@ -85,8 +74,6 @@ class ListReader(NamedTuple):
             faculties,
             details=self.details,
             saved_answers=self.saved_answers,
-            keeps_titles=self.keeps_titles,
-            keeps_tables=self.keeps_tables,
             cross_listing=cross_listing,
             by_room=by_room,
             is_own_export=export is not None,

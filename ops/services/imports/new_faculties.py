@@ -56,8 +56,8 @@ def plan_new_faculties(
 
 
 def _why_faculties_cannot_be_added(config: ClusterConfig, names: Sequence[str]) -> str | None:
-    if not config.logged.is_active:
-        return "the cluster is not running, or its upgrade is not finished; start it, or run `aulario upgrade finish`"
+    if not config.logged.is_known:
+        return "the cluster is not running; start it"
     if len(names) > NEW_FACULTIES_MAX:
         return (
             f"cannot add {len(names)} faculties at once (the limit is {NEW_FACULTIES_MAX}); "

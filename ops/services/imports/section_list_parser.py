@@ -299,7 +299,7 @@ def _add_row_fields_to_request(
             stated.add("accounts")
     if any(row.dates for row in rows.values()):
         requirements = _apply_listed_dates(requirements, rows, calendar)
-        if term.stores_assignments and calendar is not None:  # the table had only each row's first date
+        if calendar is not None:  # the table had only each row's first date
             parts = [
                 (row.accounts or (), Times.of_spans(dated_spans(_parse_dates(row.dates or ()), calendar)))
                 for row in rows.values()

@@ -20,7 +20,6 @@ from ops.services.imports.unseated_meetings import read_unseated_meetings
 from ops.services.outside_accounts import university_domains
 from ops.text.reasons import HOURS_CHANGED, IMPORT_UNDONE, ROW_CHANGED, ROW_MISSING
 from projections.rooms.commands import Reserve
-from projections.rooms.directory.format_levels import POSITIONS_LEVEL, SETTINGS_LEVEL
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
@@ -49,13 +48,10 @@ def term_details(
     """
     if history is None or term not in history.terms:
         assert config is not None
-        format_level = config.logged.format_level if history is None else history.directory.format_level
         return TermDetails(
             configured_calendars(config).get(term),
             configured_catalog(config),
             time_zone=configured_zone(),
-            stores_accounts=format_level >= POSITIONS_LEVEL,
-            stores_assignments=format_level >= SETTINGS_LEVEL,
             account_domains=university_domains(config),
         )
     cross_listed = set[str]()
@@ -94,17 +90,13 @@ def term_details(
     parts = {section: list(starmap(_booked_part, pairs)) for section, pairs in origins.items() if len(pairs) > 1}
     calendar = history.terms[term].calendar_at(history.seq)
     catalog = history.terms[term].catalog
-    stores_accounts = history.directory.allows_accounts
-    stores_assignments = history.directory.allows_assignments
     return TermDetails(
         calendar,
         catalog,
         frozenset(cross_listed),
         configured_zone(),
         dict(listed_bookings),
-        stores_accounts,
         parts,
-        stores_assignments,
         university_domains(config),
         frozenset(timed_programs),
         frozenset(sections),

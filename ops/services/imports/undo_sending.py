@@ -130,7 +130,7 @@ def _build_stop_request(
 
 
 def _still_dismissed(reopened: Sequence[ImportChange], history: RequestHistory) -> list[ImportChange]:
-    """Return the denials that did not return. Below format level 6, a superseded import's stop request logs nothing."""
+    """Return the denials that did not return."""
     dismissed = (change for change in reopened if history.booking_by_number(change.request).dismissed_seq)
     return [change._replace(obstacle=Obstacle.REFUSED) for change in dismissed]
 

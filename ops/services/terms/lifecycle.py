@@ -78,7 +78,7 @@ def should_become_current(history: RequestHistory, config: ClusterConfig, term: 
     if term == config.current_term or first_day_in_name(term) is not None:
         return False
     has_other_real_rooms = any(not each.catalog.is_sample for name, each in history.terms.items() if name != term)
-    return history.directory.is_active and config.catalog is None and not has_other_real_rooms
+    return config.catalog is None and not has_other_real_rooms
 
 
 def plan_closing(actor: Actor, term: str, transaction_id: str = "") -> CommandPlan[CloseRequest]:

@@ -68,11 +68,10 @@ def plan_draft(
 ) -> CommandPlan[RulesRequest] | None:
     """Make a new term a draft, which prevents bookings and mail until it is ready.
 
-    It gets the rules of the term `source`. Returns None if the term has rules or bookings by now, or if the log cannot
-    store rules yet.
+    It gets the rules of the term `source`. Returns None if the term has rules or bookings by now.
     """
     has_bookings = next(iter(history.bookings(term)), None) is not None
-    if history.rules(term) or has_bookings or not history.directory.allows_rules:
+    if history.rules(term) or has_bookings:
         return None
     # An unused term for operators is hidden by default.
     rules = copied_rules(history, source, catalog)._replace(open_to=OPERATORS, published=None)

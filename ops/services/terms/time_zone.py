@@ -4,12 +4,9 @@ from functools import cache
 from typing import Final
 from zoneinfo import available_timezones
 
-from nodes.config.cluster import LoggedSettings
-from ops.errors import REFUSED
 from ops.services.errors import InvalidInput
 from ops.services.plans import Actor, CommandPlan
 from projections.rooms.directory.events import TimeZoneChosen
-from projections.rooms.directory.format_levels import SETTINGS_LEVEL
 from projections.rooms.domain.name_matching import search_key
 
 _CITY_OF_ABBREVIATION: Final = {"EST": "America/New_York", "MST": "America/Denver", "GMT": "Europe/London"}
@@ -21,7 +18,7 @@ def list_zone_names() -> list[str]:
     return sorted(available_timezones() - {"localtime", "Factory", *_CITY_OF_ABBREVIATION})
 
 
-def plan_time_zone(settings: LoggedSettings, actor: Actor, name: str) -> CommandPlan[TimeZoneChosen]:
+def plan_time_zone(actor: Actor, name: str) -> CommandPlan[TimeZoneChosen]:
     """Choose the zone with this IANA name, in any case. Raises InvalidInput or Forbidden."""
     role = actor.operator_role()
     wanted = name.strip().replace(" ", "_").lower()
@@ -33,7 +30,4 @@ def plan_time_zone(settings: LoggedSettings, actor: Actor, name: str) -> Command
         same_city = [zone for zone in list_zone_names() if search_key(zone.rpartition("/")[2]) == city]
         example = same_city[0] if same_city else "America/Bogota"
         raise InvalidInput("zone", "time_zone.unknown", {"name": repr(name[:60]), "example": example})
-    # An older primary would refuse the message without naming the remedy.
-    if settings.is_active and settings.format_level < SETTINGS_LEVEL:
-        raise InvalidInput("zone", "time_zone.not_activated", kind=REFUSED)
     return CommandPlan(TimeZoneChosen(zone), role)

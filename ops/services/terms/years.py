@@ -20,7 +20,6 @@ from ops.services.terms.room_changes import apply_room_changes, find_changes_sin
 from ops.services.terms.room_names import NameConflict, RoomNames, rooms_by_name
 from ops.services.terms.term_dates import find_term_calendar
 from ops.services.terms.term_rules import copied_rules, plan_rules, rules_for_year
-from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.domain.catalog import Catalog, CatalogInvalid, Room
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.term_rules import OPERATORS, TermRules
@@ -144,8 +143,6 @@ def plan_year_opening(
 
 def rooms_of_new_year(history: RequestHistory, config: ClusterConfig, year: Year) -> Catalog:
     """Return the rooms with which a year would be opened. Raises InvalidInput if it cannot be opened."""
-    if history.directory.format_level < POSITIONS_LEVEL:  # only then can a term for operators be published
-        raise InvalidInput("", "years.not_activated", kind=REFUSED)
     terms = dated_terms(history, config.current_term)
     overlapping = [name for name, calendar in terms.items() if calendar.overlaps(year.calendar)]
     return _rooms_for_year(history, year, overlapping)

@@ -127,9 +127,7 @@ async def wait_for_request_number(
 
 
 def sender_for_user(config: ClusterConfig, follower: LogFollower, person: SignedInUser | None) -> Sender:
-    """Return how to send for a user: under the web key or, until the activation, the user's own. Raises KeysError."""
-    if not config.logged.is_active:
-        return Sender(config)
+    """Return how to send for a user: under the web key, in that user's name. Raises KeysError."""
     assert person is not None, "only a signed-in person can send a command"
     caller = SenderIdentity(follower.primary.principal, person.attribution, person.operator)
     return Sender(config, caller, follower.primary.connect())

@@ -10,9 +10,7 @@ from nodes.rooms.principals import REQUESTER, VISITOR
 from ops.cluster.grants.model import AccessGrant, hash_secret, now_us
 from ops.web.actions.account_names import is_account_name
 from ops.web.authentication import SignedInUser, UserSessions
-from projections.rooms.directory.format_levels import SETTINGS_LEVEL
 from projections.rooms.directory.grants import TOKEN
-from projections.rooms.directory.state import Directory
 
 READ_ONLY: Final = Principal("auditor", "local")
 TOKENS_MAX: Final = 1_000
@@ -38,20 +36,12 @@ class NewToken(NamedTuple):
     is_shared: bool
 
 
-def allows_visitors(directory: Directory) -> bool:
-    """Return whether every web interface knows visitors' tokens. An older one would not restrict them."""
-    return directory.format_level >= SETTINGS_LEVEL
-
-
 def create_token(
     people: UserSessions, name: str, principals: Sequence[Principal], creator: SignedInUser | None = None
 ) -> NewToken:
     """Create a token. Raises TokenRefused, KeysError if a principal is not allowed here, and like `GrantStore`."""
-    if VISITOR in principals:
-        if set(principals) != {VISITOR}:
-            raise TokenRefused("tokens.visitor_alone")
-        if not allows_visitors(people.grants.log.directory):
-            raise TokenRefused("tokens.visitor_needs_upgrade")
+    if VISITOR in principals and set(principals) != {VISITOR}:
+        raise TokenRefused("tokens.visitor_alone")
     if REQUESTER in principals:
         if set(principals) != {REQUESTER}:
             raise TokenRefused("tokens.requester_alone")

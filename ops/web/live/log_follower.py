@@ -31,7 +31,6 @@ from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
 from ops.log.update_stream import POLL_QUICKLY, QUICK_FOR_S, LogUpdate, stream_updates
 from ops.web.live.position_tracker import PositionTracker
 from ops.web.live.primary_link import BEHIND, PrimaryLink
-from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.event_log import EventLogReader
 from projections.rooms.queries.room_status import RoomStatusQuery
@@ -118,7 +117,7 @@ class LogFollower:
         self._servers = config.servers
         self.primary = PrimaryLink(config, interface_name or config.servers[0].name)
         self.positions = PositionTracker(config, self.primary, self._catch_up_to)
-        """Started once the log has been read, from POSITIONS_LEVEL on and never with NATS."""
+        """Started once the log has been read, but never with NATS."""
         self.history = _load_newest_snapshot(config)
         self.history.zone = None if config.time_zone is None else ZoneInfo(config.time_zone)
         self._apply_logged_settings()
@@ -256,19 +255,14 @@ class LogFollower:
             return "the web server is still reading the log"
         if self.positions.is_started:
             return self.positions.why_not_recent()
-        if self._config.logged.is_active:
-            return self.primary.why_behind(self.history.seq)
-        # Before the activation an interface has no key, so it cannot hear the primary.
-        return (
-            None if time.monotonic() - self._last_live_monotonic_s < FRESH_S else "the web server cannot read the log"
-        )
+        return self.primary.why_behind(self.history.seq)
 
     def is_unconfirmed(self) -> bool:
         """Return whether pages must warn that no primary has confirmed the read model."""
         if self.positions.is_started:
             return self.positions.failure is not None
-        # Before the activation an interface cannot hear the primary, and a new one has yet to connect.
-        if not self._has_caught_up or not self._config.logged.is_active or self.is_connecting():
+        # A new interface has yet to connect to the primary.
+        if not self._has_caught_up or self.is_connecting():
             return False
         return self.why_not_ready() is not None
 
@@ -352,7 +346,7 @@ class LogFollower:
         self._start_asking_if_caught_up()
 
     def _start_asking_if_caught_up(self) -> None:
-        if self.has_caught_up() and self.history.directory.format_level >= POSITIONS_LEVEL and not self._config.engine:
+        if self.has_caught_up() and not self._config.engine:
             self.positions.start()
 
     async def _apply_update_measuring_cpu(self, name: str, update: LogUpdate) -> float:

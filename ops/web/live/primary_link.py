@@ -37,7 +37,7 @@ class PrimaryLink:
         return self.client
 
     def try_to_connect(self) -> None:
-        """Connect if the key is here. An upgraded cluster gets it only from `aulario upgrade finish`."""
+        """Connect if the key is here."""
         with suppress(KeysError):
             self.connect()
 

@@ -35,9 +35,7 @@ from ops.web.mail.messages import draft_messages
 from ops.web.mail.relay import Draft, MailError, MessageRefused, Relay, build_message
 from ops.web.mail.retry_queue import OutgoingMessage, RetryQueue
 from projections.rooms.commands import CONFLICT, INVALID
-from projections.rooms.directory.commands import NOT_ACTIVATED_REASON
 from projections.rooms.directory.events import MailPositionSaved
-from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 from projections.rooms.queries.notices import addressed_steps, may_affect_notices
 
 SENT, REFUSED, NO_ADDRESS, EXPIRED = RESULTS = ("sent", "refused", "no_address", "expired")
@@ -143,8 +141,7 @@ class MailSender:
                     pass  # another process is sending
                 except Exception as error:
                     self.errors += 1
-                    if str(error) != NOT_ACTIVATED_REASON:  # `status` reports an unfinished upgrade itself
-                        self._record_error(str(error))
+                    self._record_error(str(error))
                     _logger.warning("could not send mail: %s", error, exc_info=not isinstance(error, MailError))
                     await asyncio.sleep(self._quiet_s / 2)
         finally:
@@ -153,8 +150,6 @@ class MailSender:
 
     async def _advance(self) -> None:
         """Send or continue one range, if one is due and no other interface is sending."""
-        if self._history.directory.format_level < MOMENTS_LEVEL:
-            raise MailError(NOT_ACTIVATED_REASON)
         position = self._saved_position()
         if position is None:
             if self._follower.why_not_ready() is None:

@@ -4,7 +4,6 @@ from collections.abc import Sequence
 from datetime import date, datetime, time, timedelta
 from typing import Final, NamedTuple
 
-from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, meetings
 from projections.rooms.domain.moment import Moment
@@ -33,7 +32,6 @@ class BookingLimits(NamedTuple):
     rules: TermRules | None
     role: str
     now: datetime
-    breaks_need_approval: bool = True
     gaps: Sequence[Gap] | None = None
     """In a year, the only dates that the role can book. None for a term, and for operators."""
 
@@ -41,7 +39,7 @@ class BookingLimits(NamedTuple):
     def of(cls, history: RequestHistory, term: str, role: str, now: datetime) -> BookingLimits:
         is_limited_to_gaps = role != OPERATOR_ROLE and is_year(history, term)
         gaps = gaps_between_terms(history, now.date()) if is_limited_to_gaps else None
-        return cls(history.rules(term), role, now, history.directory.format_level >= POSITIONS_LEVEL, gaps)
+        return cls(history.rules(term), role, now, gaps)
 
     @property
     def is_for_requester(self) -> bool:
@@ -58,13 +56,11 @@ class BookingLimits(NamedTuple):
         self, requirements: Requirements, calendar: TermCalendar, room: Room | None = None
     ) -> RuleViolation | None:
         moment = Moment.of(self.now)
-        return find_rule_violation(
-            self.rules, self.role, requirements, calendar, moment, room, self.breaks_need_approval
-        )
+        return find_rule_violation(self.rules, self.role, requirements, calendar, moment, room)
 
     def find_break(self, requirements: Requirements, calendar: TermCalendar) -> Break | None:
         """Return the break because of which a new request needs approval, or None. Raises InvalidDates."""
-        if not self.is_for_requester or not self.breaks_need_approval:
+        if not self.is_for_requester:
             return None
         return find_break(resolve_dates(requirements, calendar), calendar)
 

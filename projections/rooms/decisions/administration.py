@@ -8,9 +8,8 @@ from projections.rooms import commands, events
 from projections.rooms.commands import CloseTerm, RaiseAlert, Release, Result, TermResult
 from projections.rooms.decisions.field_validation import bad_periods_reason, is_text, term_reason, truncate_reason
 from projections.rooms.decisions.read_position import refusal_if_overtaken
-from projections.rooms.decisions.results import bad_field_result, bad_name_result, invalid_result, not_activated_result
+from projections.rooms.decisions.results import bad_field_result, bad_name_result, invalid_result
 from projections.rooms.domain.date_scope import date_scope
-from projections.rooms.domain.event_declarations import required_level
 from projections.rooms.domain.periods import ALWAYS, Period, Times
 from projections.rooms.domain.placements import whole_meetings
 from projections.rooms.domain.term_calendar import InvalidDates, requested_times
@@ -49,10 +48,6 @@ def decide_release(state: WriteModel, command: Release, today: date | None = Non
     needs_reason = command.actor != faculty_actor(command.faculty_id)
     if not is_name(command.reason) and (needs_reason or command.reason):
         return ReadResult(bad_name_result(command.transaction_id, "reason", command.reason))
-    if (command.at is not None or command.is_undo) and state.directory.format_level < required_level(
-        events.Released, version=3
-    ):
-        return ReadResult(not_activated_result(command.transaction_id))
     if (overtaken := refusal_if_overtaken(state, command)) is not None:
         return ReadResult(overtaken)
     released_event = events.Released(command.faculty_id, command.reason)

@@ -13,8 +13,6 @@ from projections.rooms.decisions.field_validation import truncate_reason
 from projections.rooms.decisions.results import invalid_result
 from projections.rooms.directory.commands import (
     INVALID_GRANT,
-    NOT_ACTIVATED,
-    NOT_ACTIVATED_REASON,
     REMOVED_REASON,
     SUPERSEDED,
     ChangeDirectory,
@@ -43,12 +41,6 @@ def decide_attributed(
 ) -> Decision:
     """Decide a command that has an attribution. A refused grant gets no other answer, not even that of a retry."""
     attribution: Attribution = command.attribution
-    if attribution.via == OIDC and not directory.allows_people:
-        return refuse_command(command, NOT_ACTIVATED, NOT_ACTIVATED_REASON)
-    if not directory.is_active:  # older servers may still run, so the attribution is not logged
-        if attribution.grant_id:
-            return refuse_command(command, NOT_ACTIVATED, NOT_ACTIVATED_REASON)
-        return decide(command, now_us)
     if attribution.grant_id:
         grant = directory.grants.get(attribution.grant_id)
         if grant is None or not _is_grant_usable(grant, now_us):

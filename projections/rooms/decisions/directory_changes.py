@@ -9,7 +9,7 @@ from es.machine import Accepted, Decision, Event, ReadResult, Refused
 from projections.rooms import commands
 from projections.rooms.commands import Result
 from projections.rooms.decisions.field_validation import term_reason, truncate_reason
-from projections.rooms.decisions.results import invalid_result, not_activated_result
+from projections.rooms.decisions.results import invalid_result
 from projections.rooms.directory import events
 from projections.rooms.directory.commands import (
     INVALID_GRANT,
@@ -21,19 +21,16 @@ from projections.rooms.directory.commands import (
 )
 from projections.rooms.directory.format_levels import (
     NEWEST_LEVEL,
-    POSITIONS_LEVEL,
-    SETTINGS_LEVEL,
-    SIXTH_LEVEL,
 )
-from projections.rooms.directory.grants import FEED_REPLACED, GRANTS_EVER_MAX, GRANTS_MAX, LINK, VISITOR_ROLE, Grant
+from projections.rooms.directory.grants import FEED_REPLACED, GRANTS_EVER_MAX, GRANTS_MAX, LINK, Grant
 from projections.rooms.directory.import_answers import with_saved_answers
 from projections.rooms.directory.people import PEOPLE_MAX, Person
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.attribution import COMMAND, CONSOLE, Attribution
-from projections.rooms.domain.event_declarations import required_level
+from projections.rooms.domain.event_declarations import lowest_version, required_level
 from projections.rooms.domain.limits import Quotas
 from projections.rooms.domain.name_matching import normalize_name
-from projections.rooms.domain.term_rules import OPERATOR_ROLE, OWNER_REMOVED, REQUESTER_ROLE, owner_of
+from projections.rooms.domain.term_rules import OPERATOR_ROLE, OWNER_REMOVED, owner_of
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.event_encoding import event_of, with_stamp
 from projections.rooms.events import Rejected, faculty_actor, is_operator
@@ -47,14 +44,9 @@ class _InvalidChange(Exception):
 def decide_directory_change(state: WriteModel, quotas: Quotas, command: ChangeDirectory, now_us: int) -> Decision:
     """Decide a change. A success always has a receipt, up to which a reader must read the log to see the change."""
     transaction_id = command.transaction_id
-    version = 1
-    if isinstance(command.change, events.ImportAnswersSaved):
-        if command.change.tables:
-            version = 3
-        elif command.change.titles:
-            version = 2
-    if state.directory.format_level < required_level(type(command.change), version=version):
-        return ReadResult(not_activated_result(transaction_id))
+    version, _ = lowest_version(command.change)
+    if state.directory.format_level < required_level(type(command.change), version):
+        return ReadResult(invalid_result(transaction_id, NOT_ACTIVATED, NOT_ACTIVATED_REASON))
     if isinstance(command.change, events.ErasureOrdered):
         return _order_erasure(state.directory, command, command.change)
     try:
@@ -68,8 +60,7 @@ def decide_directory_change(state: WriteModel, quotas: Quotas, command: ChangeDi
     success = Result(transaction_id, commands.ACCEPTED)
     if isinstance(record, events.ImportStarted) and _stops_superseded_import(state.directory, command):
         # Without faculties it stops no import. As an event of the undo, it still reopens the dismissed denials.
-        may_omit_faculties = state.directory.format_level >= SIXTH_LEVEL
-        record = record._replace(faculty_ids=()) if may_omit_faculties else None
+        record = record._replace(faculty_ids=())
     if record is None:
         return ReadResult(success, state.directory.seq)
     changes = [event_of(each, command.actor, request_id_of(transaction_id)) for each in (*revocations, record)]
@@ -84,8 +75,6 @@ def _build_change_event(
     """Return the event to log, or None if the change is already in effect. Raises _InvalidChange."""
     directory = state.directory
     match change:
-        case events.DirectoryActivated():
-            return None if directory.is_active else change
         case events.FormatLevelRaised():
             if change.level > NEWEST_LEVEL:
                 reason = f"the primary supports format levels up to {NEWEST_LEVEL}; upgrade the servers first"
@@ -185,11 +174,6 @@ def _bind_subject(directory: Directory, change: events.SubjectBound) -> events.S
 
 
 def _create_grant(directory: Directory, grant: Grant, now_us: int) -> events.GrantCreated | None:
-    if REQUESTER_ROLE in grant.principals and not directory.allows_rules:
-        raise _InvalidChange(NOT_ACTIVATED, NOT_ACTIVATED_REASON)
-    allows_visitors = directory.format_level >= SETTINGS_LEVEL
-    if VISITOR_ROLE in grant.principals and not allows_visitors:
-        raise _InvalidChange(NOT_ACTIVATED, NOT_ACTIVATED_REASON)
     if grant.id in directory.revoked:
         raise _InvalidChange(INVALID_GRANT, f"the {grant.kind} was revoked; create a new one")
     if (existing := directory.grants.get(grant.id)) is not None:
@@ -218,9 +202,6 @@ def _replace_personal_feed(directory: Directory, command: ChangeDirectory) -> li
     """If a command creates a personal feed, check it, and return the revocation of the person's previous feed."""
     if not isinstance(command.change, events.GrantCreated) or not command.change.grant.is_personal_feed:
         return []
-    allows_personal_feeds = directory.format_level >= POSITIONS_LEVEL
-    if not allows_personal_feeds:
-        raise _InvalidChange(NOT_ACTIVATED, NOT_ACTIVATED_REASON)
     feed = command.change.grant
     sender = command.attribution or Attribution()
     if link := directory.grants.get(sender.grant_id):
@@ -289,10 +270,7 @@ def _start_import(directory: Directory, change: events.ImportStarted) -> events.
     latest_ids = {directory.latest_imports.get((change.term, faculty_id)) for faculty_id in change.faculty_ids}
     if latest_ids == {change.import_id}:
         return None
-    if directory.format_level < required_level(events.ImportStarted, version=3):
-        change = change._replace(file_sha256="")
-    may_log_digest = directory.format_level >= required_level(events.ImportStarted, version=2)
-    return change if may_log_digest else change._replace(digest="")
+    return change
 
 
 def _stops_superseded_import(directory: Directory, command: ChangeDirectory) -> bool:

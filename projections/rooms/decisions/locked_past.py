@@ -1,7 +1,4 @@
-"""Protect meetings that have begun, and the earlier days of bookings without meeting times.
-
-These parts of the rule lock-past apply from format level 3.
-"""
+"""Protect meetings that have begun, and the earlier days of bookings without meeting times."""
 
 from collections.abc import Sequence
 from datetime import timedelta

@@ -11,7 +11,6 @@ from projections.rooms.commands import (
     Result,
 )
 from projections.rooms.decisions.field_validation import truncate_reason
-from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.state.write_model import WriteModel
 
@@ -21,7 +20,7 @@ def refusal_if_overtaken(state: WriteModel, command: Release | Correct | Correct
 
     Recognize retries first: the first attempt of a retry is itself such a change.
     """
-    if not command.read_seq or state.directory.format_level < POSITIONS_LEVEL:
+    if not command.read_seq:
         return None
     for faculty_id, transaction_id in bookings_named_by(command):
         key = faculty_id, request_id_of(transaction_id)

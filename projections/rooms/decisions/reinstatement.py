@@ -12,11 +12,10 @@ from projections.rooms.decisions.field_validation import (
     truncate_reason,
 )
 from projections.rooms.decisions.quotas import find_exceeded_quota
-from projections.rooms.decisions.results import bad_name_result, invalid_result, not_activated_result
+from projections.rooms.decisions.results import bad_name_result, invalid_result
 from projections.rooms.decisions.room_users import describe_blocking_request
 from projections.rooms.decisions.scratch_occupancy import FreeRooms
 from projections.rooms.domain.date_scope import DateScope
-from projections.rooms.domain.event_declarations import required_level
 from projections.rooms.domain.limits import Quotas
 from projections.rooms.domain.periods import NEVER, Period, Times, union
 from projections.rooms.domain.placements import remaining_after_release, whole_meetings
@@ -48,8 +47,6 @@ def decide_reinstatement(state: WriteModel, quotas: Quotas, command: Reinstate) 
     if key not in term.reinstatable:
         reason = "only an import's release can be reversed, and only until the term's rooms or dates change"
         return ReadResult(invalid_result(transaction_id, commands.OVERTAKEN, reason))
-    if command.at is not None and state.directory.format_level < required_level(events.Reinstated, version=2):
-        return ReadResult(not_activated_result(transaction_id))
     try:
         skipped = NEVER if command.at is None else _skipped_meetings(term, key, outcome, command.at)
         cancellations = [_cancellation_event(term, key, outcome, command, skipped)] if skipped else []

@@ -25,16 +25,14 @@ def resolve_term_and_program(
     """Return the request with the term and program id that the log uses. `first` is the request that it retries."""
     if first is not None and _is_name_of(state, command.faculty_id, first.program_id, command.program):
         command = command._replace(program_id=first.program_id)
-    elif state.directory.is_active and (program_id := _resolve_program(state, command)) != command.program_id:
+    elif (program_id := _resolve_program(state, command)) != command.program_id:
         command = command._replace(program_id=program_id)
-    if not state.directory.is_active:
-        return command
     if command.default_term:
         # A retry keeps its first term, even if the current term has changed since.
         term = state.directory.current_term if first is None else state.term_by_number(first.term).name
         if term is not None and term != command.term:
             command = command._replace(term=term)
-    if command.program == EVENTS_PROGRAM and command.fit and state.directory.allows_events_program:
+    if command.program == EVENTS_PROGRAM and command.fit:
         command = command._replace(fit=command.fit._replace(name=command.fit.title))
     # The first request of a faculty that an operator added registers it under the directory's name.
     if command.faculty_id not in state.faculties and command.faculty_id in state.directory.faculties:

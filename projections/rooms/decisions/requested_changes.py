@@ -19,7 +19,6 @@ from projections.rooms.decisions.field_validation import (
     is_valid_spread,
 )
 from projections.rooms.decisions.scratch_occupancy import FreeRooms, section_name
-from projections.rooms.directory.commands import NOT_ACTIVATED, NOT_ACTIVATED_REASON
 from projections.rooms.domain.catalog import LAB, SEATS_MAX, Catalog
 from projections.rooms.domain.date_scope import DateScope, date_scope
 from projections.rooms.domain.headcount import times_without_enough_seats, uses_headcount, with_headcount
@@ -88,8 +87,6 @@ class AffectedAllocation:
     """The times to which the correction applies for this allocation."""
     calendar: TermCalendar | None = None
     sets_seats: bool = False
-    may_add_rooms: bool = False
-    """Whether the format level lets a booking with a headcount have more rooms than it was granted."""
     may_be_unplaced: Times = NEVER
     """The meetings that its amendment may leave without a room."""
 
@@ -99,7 +96,7 @@ class AffectedAllocation:
 
     @property
     def counts_seats(self) -> bool:
-        return self.may_add_rooms and bool(self.headcount)
+        return bool(self.headcount)
 
     @property
     def headcount(self) -> int:
@@ -310,7 +307,6 @@ class RequestedChanges:
             placements,
             scope=self._scope_for(requirements).times,
             calendar=term.calendar,
-            may_add_rooms=self._state.directory.allows_spreading,
         )
         return self.sections[key]
 
@@ -334,15 +330,6 @@ class RequestedChanges:
                 raise CorrectionRefused(commands.BAD_FIELD, f"{name}: {error}") from None
         if section.is_spread:
             requirements = self._with_new_headcount(section, requirements, amendment)
-        names_instructors = amendment.accounts is not None or amendment.assignments is not None
-        if names_instructors and not self._state.directory.allows_assignments:
-            requirements = self._with_undivided_instructors(requirements, amendment)
-        if requirements.accounts and not self._state.directory.allows_accounts:
-            raise CorrectionRefused(NOT_ACTIVATED, NOT_ACTIVATED_REASON)
-        if not self._state.directory.is_active:  # older releases must be able to read the event
-            if (requirements.name, requirements.needs) != (section.fit.name, section.fit.needs):
-                raise CorrectionRefused(NOT_ACTIVATED, NOT_ACTIVATED_REASON)
-            requirements = requirements._replace(series=())
         _check_values(requirements)
         section.placements = reschedule_placements(section.placements, section.fit.times, requirements.times)
         section.fit, section.is_amended, section.sets_seats = requirements, True, amendment.seats is not None
@@ -377,13 +364,6 @@ class RequestedChanges:
             message = f"{name} is spread over rooms by its headcount; give a number from 1 to {SEATS_MAX}"
             raise CorrectionRefused(commands.BAD_FIELD, message)
         return requirements
-
-    def _with_undivided_instructors(self, requirements: Requirements, amendment: Amendment) -> Requirements:
-        """Give every meeting to an amendment's accounts, because the log's format level allows nothing else."""
-        is_for_some_hours = self._command.at is not None and amendment.values.keys() == {"accounts"}
-        if amendment.assignments is not None or (is_for_some_hours and not (self._command.exact or amendment.cancels)):
-            raise CorrectionRefused(NOT_ACTIVATED, NOT_ACTIVATED_REASON)
-        return requirements._replace(accounts=amendment.accounts or (), assignments=())
 
     def _count_event_bytes(self, part: tuple[object, ...]) -> None:
         """Count a part that the event must contain, so that an oversized one is refused before any room is sought."""

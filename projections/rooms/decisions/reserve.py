@@ -35,7 +35,6 @@ from projections.rooms.decisions.results import (
     denied_result,
     expiry_event,
     invalid_result,
-    not_activated_result,
     rejected_result,
     result_of,
     timeout_result,
@@ -108,8 +107,6 @@ def decide_reserve(
     if (hold or outcome) and state.owner_of((command.faculty_id, request_id)) != owner:
         reason = "this id was already used by someone else; send the request with a new id"
         return ReadResult(invalid_result(command.transaction_id, commands.CONFLICT, reason))
-    if command.by_name and not state.directory.is_active:  # only an active directory can give an id to a name
-        return ReadResult(not_activated_result(command.transaction_id))
     sent_program_id = command.program_id
     command = resolve_term_and_program(state, command, outcome if hold is None else hold.reserved)
     if hold is not None:
@@ -179,12 +176,9 @@ def _decide_new_request(
     now_us: int,
 ) -> Decision:
     """Decide a request whose transaction id is new. `term` is None if the request would open it."""
-    if command.over_capacity:
-        if not state.directory.allows_over_capacity:
-            return ReadResult(not_activated_result(command.transaction_id))
-        if command.planned is None or not command.planned_only:
-            reason = "over capacity (sobrecupo) needs exactly one room; send prevista and solo_prevista"
-            return ReadResult(invalid_result(command.transaction_id, commands.BAD_FIELD, reason))
+    if command.over_capacity and (command.planned is None or not command.planned_only):
+        reason = "over capacity (sobrecupo) needs exactly one room; send prevista and solo_prevista"
+        return ReadResult(invalid_result(command.transaction_id, commands.BAD_FIELD, reason))
     if command.also_planned and not (
         command.planned and len(command.also_planned) + 1 == command.classrooms + command.labs
     ):
@@ -193,12 +187,6 @@ def _decide_new_request(
     sender_day = ""
     calendar = settings.calendar_of(command.term) if term is None else term.calendar
     if command.fit is not None:
-        if command.fit.accounts and not state.directory.allows_accounts:
-            return ReadResult(not_activated_result(command.transaction_id))
-        if command.fit.assignments and not state.directory.allows_assignments:
-            return ReadResult(not_activated_result(command.transaction_id))
-        if not (command.classrooms or command.labs) and not state.directory.allows_spreading:
-            return ReadResult(not_activated_result(command.transaction_id))
         sender_day = command.fit.since
         try:
             command = _with_resolved_dates(command, command.fit, calendar)

@@ -10,7 +10,6 @@ from projections.rooms.decisions.field_validation import (
 )
 from projections.rooms.decisions.prechecks import why_no_room_fits
 from projections.rooms.decisions.substitute_rooms import was_booked_around_dates
-from projections.rooms.directory.commands import NOT_ACTIVATED, NOT_ACTIVATED_REASON
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.requirements import ANY, NO_SUCH_ROOM, Requirements
 from projections.rooms.domain.term_rules import Rejection, RuleViolation
@@ -61,10 +60,6 @@ def bad_name_result(transaction_id: str, field: str, value: str) -> Result:
 def invalid_result(transaction_id: str, code: str, reason: str) -> Result:
     """Return a result with the status INVALID."""
     return Result(transaction_id, commands.INVALID, code, reason)
-
-
-def not_activated_result(transaction_id: str) -> Result:
-    return invalid_result(transaction_id, NOT_ACTIVATED, NOT_ACTIVATED_REASON)
 
 
 def unknown_result(transaction_id: str) -> Result:

@@ -22,7 +22,6 @@ from projections.rooms.decisions.results import (
     rejection_event,
     violation_result,
 )
-from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.moment import Moment, clock_change_minutes
 from projections.rooms.domain.periods import union
@@ -133,8 +132,7 @@ def _check_room_request(
         )
     rules, catalog, requirements = term.rules, term.catalog, command.fit or ANY
     room = next((room for room in catalog.current_rooms if room.id == command.planned), None)
-    breaks_need_approval = state.directory.format_level >= POSITIONS_LEVEL
-    violation = find_rule_violation(rules, REQUESTER_ROLE, requirements, term.calendar, now, room, breaks_need_approval)
+    violation = find_rule_violation(rules, REQUESTER_ROLE, requirements, term.calendar, now, room)
     if violation:
         raise _InvalidRequest(violation_result(command.transaction_id, violation))
     if command.planned is None or command.classrooms + command.labs != 1:
@@ -155,12 +153,11 @@ def _check_room_request(
         raise _InvalidRequest(violation_result(command.transaction_id, violation))
     minutes_left = minutes_until(meetings[0], now)
     if settings.local_time is not None:
-        # The audit allows an additional hour for clocks that go back, but only from level 3.
-        allows_repeated_hour = state.directory.format_level >= POSITIONS_LEVEL
+        # The audit allows an additional hour for clocks that go back.
         clock_change = clock_change_minutes(settings.local_time, now_us, minutes_left)
-        minutes_left -= max(clock_change, -60 if allows_repeated_hour else 0)
+        minutes_left -= max(clock_change, -60)
     hold_minutes = min(rules.answer_days * 24 * 60, max(minutes_left, 1))
-    is_in_break = breaks_need_approval and find_break(requirements, term.calendar) is not None
+    is_in_break = find_break(requirements, term.calendar) is not None
     return hold_minutes * _MINUTE_MS, rules.needs_approval(room, len(meetings), is_in_break)
 
 

@@ -18,7 +18,6 @@ from projections.rooms.decisions.field_validation import find_bad_field
 from projections.rooms.decisions.instructor_changes import amends_own_class, decide_instructor_change
 from projections.rooms.decisions.reserve import DecisionSettings, decide_reserve
 from projections.rooms.decisions.results import violation_result
-from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.domain.effects import BookingEffect, effect_between
 from projections.rooms.domain.ended_meetings import altered_past_meetings
 from projections.rooms.domain.moment import Moment
@@ -96,7 +95,7 @@ def decide_under_rules(
     if caller.role == REQUESTER_ROLE and not all(map(room_requests.is_cancellation, effects)):
         return room_requests.refuse_requester(command)
     violation = next(filter(None, _check_event(state, term, caller.role, now, event, effects)), None)
-    if violation is None and _has_strict_lock(state, term, caller.role):
+    if violation is None and term.rules.locks_past_for(caller.role):
         violation = locked_past.check_locked_times(effects, now)
         # A change for the rest of the term should not fail because of this morning's meeting, so try a later start.
         later_command = violation and locked_past.without_locked_times(command, effects, now)
@@ -114,12 +113,6 @@ def _effects_of(state: WriteModel, event: Event) -> list[BookingEffect]:
     return [effect_between(before, after) for _, (before, after) in changed_bookings(state, event)]
 
 
-def _has_strict_lock(state: WriteModel, term: Term, role: str) -> bool:
-    """Return whether the checks of `locked_past` apply."""
-    is_locked = term.rules is not None and term.rules.locks_past_for(role)
-    return is_locked and state.directory.format_level >= POSITIONS_LEVEL
-
-
 def _decide_faculty_request(
     state: WriteModel, settings: DecisionSettings, term: Term, now: Moment, command: Reserve, now_us: int
 ) -> Decision:
@@ -130,10 +123,11 @@ def _decide_faculty_request(
             violation = None  # `decide_reserve` refuses these dates
         if violation is not None:
             return ReadResult(violation_result(command.transaction_id, violation))
-        if command.fit is not None and term.rules is not None and term.rules.lock_past:
+        locks_past = term.rules is not None and term.rules.lock_past
+        if command.fit is not None and locks_past:
             command = command._replace(fit=starting_today(command.fit, now.day))
         requirements = command.fit or ANY
-        if not (requirements.hours or requirements.dates) and _has_strict_lock(state, term, FACULTY_ROLE):
+        if not (requirements.hours or requirements.dates) and locks_past:
             names_days = requirements.weeks or requirements.since == WHOLE_TERM
             if not names_days and term.calendar is not None and now.day in term.calendar:
                 settings = replace(settings, first_unlocked_day=str(now.day))
@@ -159,7 +153,7 @@ def _check_event(
         meetings = requested_meetings(outcome.fit, term.calendar)
         returning_times = reinstated_times(state, term, record, event.request_id)
         yield check_new_meetings(rules, role, meetings._replace(stored=meetings.stored & returning_times), now)
-        if not outcome.fit.hours and _has_strict_lock(state, term, role):
+        if not outcome.fit.hours and rules.locks_past_for(role):
             yield locked_past.check_earlier_days(returning_times, term.calendar, now)
     for effect in effects:
         yield from _check_effect(rules, role, now, effect)

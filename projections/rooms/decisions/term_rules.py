@@ -7,9 +7,8 @@ from projections.rooms import commands, events
 from projections.rooms.commands import SetTermRules, TermChangeResult
 from projections.rooms.decisions.field_validation import truncate_reason
 from projections.rooms.decisions.reserve import DecisionSettings, configured_date_events
-from projections.rooms.decisions.results import invalid_result, not_activated_result
+from projections.rooms.decisions.results import invalid_result
 from projections.rooms.decisions.term_dates import answer_before_term_change, open_configured_term
-from projections.rooms.domain.event_declarations import required_level
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.requirements import NO_SUCH_ROOM
 from projections.rooms.domain.term_rules import EVERYONE, OPERATORS, TermRules
@@ -26,8 +25,6 @@ def set_term_rules(
     """Decide new rules for a term, and open it if necessary. Their ranges are checked when the message is decoded."""
     transaction_id = command.transaction_id
     request_id = request_id_of(command.transaction_id)
-    if state.directory.format_level < required_level(events.TermRulesSet):
-        return ReadResult(not_activated_result(transaction_id))
     if (answer := answer_before_term_change(state, settings, command)) is not None:
         return answer
     term = state.terms.get(command.term)
@@ -38,18 +35,15 @@ def set_term_rules(
             return ReadResult(invalid_result(transaction_id, NO_SUCH_ROOM, reason))
     rules = changed_rules(old_rules, command)
     reply = TermChangeResult(transaction_id, command.term)
-    is_activated = state.directory.format_level >= required_level(events.TermRulesSet, version=2)
-    is_in_use = is_activated and term is not None and _is_in_use(state, term, today)
+    is_in_use = term is not None and _is_in_use(state, term, today)
     is_published = _is_published_after(old_rules or TermRules(), command, is_in_use)
     if rules.open_to == EVERYONE and not is_published:
         reason = "a term that is open to everyone cannot be hidden; open it only to faculties or operators"
         return ReadResult(invalid_result(transaction_id, commands.BAD_FIELD, reason))
-    # The default is not stored, so that older releases can read the event.
+    # The default is not stored, so that it follows later changes of `open_to`.
     rules = rules._replace(published=None)
     if rules.is_published != is_published:
         rules = rules._replace(published=is_published)
-    if not is_activated and (rules.published is not None or rules.longest_hours or rules.days_ahead):
-        return ReadResult(not_activated_result(transaction_id))
     if rules == old_rules:
         return ReadResult(reply)
     new_events: list[Event] = []

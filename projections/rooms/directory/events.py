@@ -1,4 +1,4 @@
-"""The events of the directory. A client proposes each one in a `ChangeDirectory` command, except `ProgramAliased`."""
+"""The events of the directory. A client proposes each `DirectoryChange` in a `ChangeDirectory` command."""
 
 from typing import Any, Final, NamedTuple, get_args
 
@@ -16,7 +16,7 @@ from projections.rooms.domain.event_declarations import event_type, stored_field
 
 @event_type()
 class DirectoryActivated(NamedTuple):
-    """The log reached the first format level. Release 0.3.0 logs this instead of `FormatLevelRaised`."""
+    """The log reached the first format level. Only old logs have this instead of `FormatLevelRaised`."""
 
 
 @event_type()
@@ -205,8 +205,7 @@ class ProgramAliased(NamedTuple):
 
 
 DirectoryChange = (
-    DirectoryActivated
-    | FormatLevelRaised
+    FormatLevelRaised
     | GrantCreated
     | LinkRedeemed
     | GrantsRevoked
@@ -224,7 +223,7 @@ DirectoryChange = (
     | AllBindingsCleared
     | ErasureOrdered
 )
-DirectoryEvent = DirectoryChange | ProgramAliased
+DirectoryEvent = DirectoryActivated | DirectoryChange | ProgramAliased
 
 DIRECTORY_TYPES: Final[dict[str, type[DirectoryEvent]]] = {kind.__name__: kind for kind in get_args(DirectoryEvent)}
 

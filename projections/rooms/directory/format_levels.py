@@ -1,7 +1,7 @@
 """The log's format level, which limits what the primary may write.
 
-Older releases halt at what they cannot read, so a release keeps to the log's level until `aulario upgrade finish`
-raises it. They also halt at the event that raises it, and therefore never misread a later event.
+The previous release halts at what it cannot read, so the primary keeps to the log's level until `aulario upgrade
+finish` raises it. That release also halts at the event that raises it, and therefore never misreads a later event.
 """
 
 from typing import Final
@@ -36,6 +36,9 @@ SIXTH_LEVEL: Final = 6
 
 Also allows spread requests, and more rooms than were granted for a booking with a headcount.
 """
+
+LOWEST_WRITTEN_LEVEL: Final = SIXTH_LEVEL
+"""Decisions assume this level, so the primary raises a lower one before its first request."""
 
 NEWEST_LEVEL: Final = SIXTH_LEVEL
 

@@ -8,11 +8,6 @@ from projections.rooms.directory import events
 from projections.rooms.directory.erasure import PSEUDONYM_SUFFIX
 from projections.rooms.directory.format_levels import (
     DIRECTORY_LEVEL,
-    MOMENTS_LEVEL,
-    POSITIONS_LEVEL,
-    SETTINGS_LEVEL,
-    SIXTH_LEVEL,
-    TABLES_LEVEL,
     require_known_level,
 )
 from projections.rooms.directory.grants import FEED, LINK, Grant
@@ -32,7 +27,7 @@ class Directory:
         self.seq = 0
         """The sequence number of the directory's latest event."""
         self.format_level = 0
-        """Limits what may be logged, so that older releases can read the log during an upgrade."""
+        """Limits what may be logged, so that the previous release can read the log during an upgrade."""
         self.grants: dict[str, Grant] = {}
         """The unrevoked grants by id, oldest first. Expired links stay until the next link is created."""
         self.grant_counts: Counter[str] = Counter()
@@ -65,57 +60,8 @@ class Directory:
 
     @property
     def is_active(self) -> bool:
-        """Whether the format level allows the directory."""
+        """Whether the log has a directory. It has none before a primary has first served."""
         return self.format_level >= DIRECTORY_LEVEL
-
-    @property
-    def allows_rules(self) -> bool:
-        """Whether terms may have rules, and people may request rooms under them."""
-        return self.format_level >= MOMENTS_LEVEL
-
-    @property
-    def allows_over_capacity(self) -> bool:
-        """Whether a request may keep a room that is too small."""
-        return self.format_level >= MOMENTS_LEVEL
-
-    @property
-    def allows_people(self) -> bool:
-        return self.format_level >= POSITIONS_LEVEL
-
-    @property
-    def allows_accounts(self) -> bool:
-        """Whether a booking may name its instructors' accounts."""
-        return self.format_level >= POSITIONS_LEVEL
-
-    @property
-    def allows_assignments(self) -> bool:
-        """Whether single meetings may have instructors of their own."""
-        return self.format_level >= SETTINGS_LEVEL
-
-    @property
-    def allows_events_program(self) -> bool:
-        """Whether a faculty's events share one program."""
-        return self.format_level >= TABLES_LEVEL
-
-    @property
-    def allows_spreading(self) -> bool:
-        """Whether a booking with a headcount may take as many rooms as seat it."""
-        return self.format_level >= SIXTH_LEVEL
-
-    @property
-    def allows_import_answers(self) -> bool:
-        """Whether the log may keep a user's answers about a list."""
-        return self.format_level >= POSITIONS_LEVEL
-
-    @property
-    def allows_answers_by_title(self) -> bool:
-        """Whether import answers may be kept with their list's titles."""
-        return self.format_level >= SETTINGS_LEVEL
-
-    @property
-    def allows_column_tables(self) -> bool:
-        """Whether the log may keep a list's whole table of columns, and the answers for room lists."""
-        return self.format_level >= TABLES_LEVEL
 
     def time_zone_at(self, seq: int) -> str | None:
         """Return the zone in which event `seq` was decided, or None if the log does not record it."""
@@ -278,7 +224,7 @@ class Directory:
         )
 
     def _later_fields(self) -> tuple[Any, ...]:
-        """Omit unused fields at the end, because servers compare the data's digest with that of older releases."""
+        """Omit unused fields at the end, so that the digest of a stored log does not change."""
         mail = tuple(self.mail_position or ()), self.mail_lease_end_us
         people = tuple(map(tuple, self.people.values()))
         answers = tuple(map(stored_fields, self.import_answers))

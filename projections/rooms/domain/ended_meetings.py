@@ -31,7 +31,6 @@ def altered_past_meetings(effect: BookingEffect, now: Moment) -> list[Occurrence
     if (old.seats, old.earlier_seats) != (new.seats, new.earlier_seats):
         ended = _ended_meetings(DatedTimes(Times.of(new.times), new.times, effect.calendar), new, now)
         meetings.update(meeting for meeting in ended if old.seats_on(meeting.day) != new.seats_on(meeting.day))
-    # Below format level 4, new accounts can only apply to every meeting.
     if old.assignments != new.assignments or (new.assignments and old.accounts != new.accounts):
         common_meetings = unchanged_meetings(old.times, new.times)
         reassigned = DatedTimes(reassigned_meetings(old, new) & common_meetings, new.times, effect.calendar)

@@ -52,7 +52,7 @@ class Origin(NamedTuple):
     - `room_counts`: the row's numbers of classrooms and labs, only if the request was made by hand for a denied row
     - `meanings`: the kinds of meaning that the user gave the row's values, and a digest of their weeks and texts
     - `sources`: if it has meanings, the keys of the sections that the row names without them
-    - `rooms_kept`: whether the list's rooms were kept; empty below format level 6
+    - `rooms_kept`: whether the list's rooms were kept; empty in logs from before format level 6
     - `question`: the stored form of a `Question`, if an import could not apply the row
     - `is_unfinished`: the row has returned to its list, and its new booking does not have all the old one's edits yet
     """

@@ -235,12 +235,10 @@ def find_rule_violation(
     calendar: TermCalendar | None,
     now: Moment,
     room: Room | None = None,
-    breaks_need_approval: bool = True,
 ) -> RuleViolation | None:
     """Return the rule that a new booking would violate, or None. Raises InvalidDates.
 
     `room` is the room that a requester asks for. Only the primary checks the limits on the number of requests.
-    `breaks_need_approval` is false below format level 3.
     """
     rules = rules or TermRules()
     if rules.locks_past_for(role):
@@ -257,7 +255,7 @@ def find_rule_violation(
     if not rules.may_request(room):
         return RuleViolation(ROOM_NOT_REQUESTABLE, {"room": room.id})
     is_short_notice = bool(occurrences) and minutes_until(occurrences[0], now) < 60 * rules.notice_hours
-    is_in_break = breaks_need_approval and find_break(requirements, calendar) is not None
+    is_in_break = find_break(requirements, calendar) is not None
     if is_short_notice and rules.needs_approval(room, len(occurrences), is_in_break):
         return RuleViolation(NOTICE_TOO_SHORT, {"notice_hours": rules.notice_hours})
     return None

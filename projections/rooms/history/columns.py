@@ -81,7 +81,7 @@ _COLUMNS: Final = (
     "_attribution_numbers",
 )  # fmt: skip
 _MOMENT_COLUMNS: Final = ("_moment_seqs", "_moment_days", "_moment_minutes")
-"""A snapshot omits these while they are empty, so that it equals that of release 0.3.0."""
+"""A snapshot omits these while they are empty, so that an old log keeps its digest."""
 _TABLES: Final = ("faculties", "programs", "_text_ids", "_term_names", "_last_sent_names")
 _INTERNED: Final[dict[str, Callable[..., Any]]] = {
     "notes": NonRequestEvent,

@@ -5,7 +5,6 @@ from enum import StrEnum
 from typing import NamedTuple
 
 from projections.rooms.commands import Amendment, Change, PlacementChange
-from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 from projections.rooms.domain.attribution import is_room_batch
 from projections.rooms.domain.effects import BookingState, effect_between
 from projections.rooms.domain.ended_meetings import (
@@ -84,16 +83,12 @@ class ImportChange(NamedTuple):
 
 
 class ImportChanges(NamedTuple):
-    """The changes that are left to undo. `first_seq` is the import's first event.
-
-    `needs_upgrade` means that they alter meetings that have ended since, because the log's format level is too low.
-    """
+    """The changes that are left to undo. `first_seq` is the import's first event."""
 
     import_id: str
     term: str
     first_seq: int
     changes: Sequence[ImportChange]
-    needs_upgrade: bool = False
 
     @property
     def faculty_ids(self) -> set[int]:
@@ -122,11 +117,9 @@ def import_changes(
 ) -> ImportChanges:
     """Return what an import changed and no undo has reversed yet. Raises UndoRefused.
 
-    With `now`, the reversal leaves alone the meetings that have ended since the import, unless `whole_term` is set or
-    the log's format level is too low for that.
+    With `now`, the reversal leaves alone the meetings that have ended since the import, unless `whole_term` is set.
     """
-    can_keep_past = history.directory.format_level >= MOMENTS_LEVEL
-    reader = _ImportReader(history, import_id, now, keeps_past=can_keep_past and not whole_term)
+    reader = _ImportReader(history, import_id, now, keeps_past=not whole_term)
     rows = {step.after.row for seq in reader.seqs for step in history.steps_at(seq)}
     if not rows:
         raise UndoRefused(f"the log has no change of an import with the id {import_id}")
@@ -135,9 +128,7 @@ def import_changes(
         raise UndoRefused(f"term {term.name} was closed by event {term.closed_seq}", term.closed_seq)
     changes = [change for row in sorted(rows) for change in reader.changes_of(history.booking(row))]
     first_seq = min(reader.seqs)
-    began = history.moment(first_seq)
-    is_late = any(Moment(meeting.day, meeting.end) > began for change in changes for meeting in change.past)
-    return ImportChanges(import_id, term.name, first_seq, changes, is_late and not (can_keep_past or whole_term))
+    return ImportChanges(import_id, term.name, first_seq, changes)
 
 
 class _ImportReader:

@@ -287,11 +287,10 @@ def _build_crowded_exam(booking: Booking, unseated: dict[int, Times], availabili
     catalog = availability.catalog
     times = unseated[max(unseated)]
     fit = booking.requirements
-    kept = rooms = [placement.room for placement in booking.placements if placement.times.overlaps(times)]
-    if booking.history.directory.allows_spreading:
-        free_mask = (availability.free_during(times) | catalog.mask(kept)) & catalog.rooms_open_to(booking.faculty_id)
-        counts = booking.parameters.classrooms, booking.parameters.labs
-        rooms = rooms_for_headcount(catalog, free_mask, fit, booking.headcount, kept, counts)
+    kept = [placement.room for placement in booking.placements if placement.times.overlaps(times)]
+    free_mask = (availability.free_during(times) | catalog.mask(kept)) & catalog.rooms_open_to(booking.faculty_id)
+    counts = booking.parameters.classrooms, booking.parameters.labs
+    rooms = rooms_for_headcount(catalog, free_mask, fit, booking.headcount, kept, counts)
     return _pending_booking(OVER_CAPACITY, booking, booking.dated_times(times))._replace(
         fit=fit._replace(seats=booking.headcount),
         room=min((catalog.rooms[room] for room in kept), key=lambda room: room.seats),

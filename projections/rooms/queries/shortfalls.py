@@ -310,7 +310,7 @@ class _Remedies:
         is_event = (
             is_single_date(booking.requirements) or len(booking.dated_times(Times.of(booking.hours)).occurrences()) == 1
         )
-        may_spread = self._history.directory.allows_spreading and not (self._parameters.labs or booking.owner)
+        may_spread = not (self._parameters.labs or booking.owner)
         if is_event and may_spread and (rooms := choose_by_fit(self._catalog, self._free_room_mask, 0, 0, False, fit)):
             yield Remedy(RemedyKind.SEVERAL_ROOMS, self._room_names(rooms))
 

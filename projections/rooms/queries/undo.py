@@ -104,11 +104,11 @@ def state_without_later_questions(booking: Booking, seq: int) -> BookingState:
 
 
 def is_made_by(history: RequestHistory, seq: int, person: Attribution) -> bool:
-    """Return whether the log names this person for an event. Before its activation, it tells only keys apart."""
+    """Return whether the log names this person for an event."""
     author = history.attribution(seq) or Attribution()
     if {author.via, person.via} <= {LINK, PROXY, OIDC} and (account := account_of(person.name)):
         return account_of(author.name) == account
-    return (author.name, author.via) == (person.name, person.via) or not history.directory.is_active
+    return (author.name, author.via) == (person.name, person.via)
 
 
 def meetings_ended_since(history: RequestHistory, seq: int, now: Moment) -> list[Occurrence]:
@@ -204,8 +204,6 @@ def with_ended_meetings(booking: Booking, former: BookingState, period: Times) -
     """Return a former state with the booking's meetings that ended in `period`. Raises InvalidDates."""
     current = booking.to_state()
     target = keep_ended_meetings(former, current, period)
-    if not booking.history.directory.allows_assignments:
-        return target
     return keep_past_instructors(target, current, period)
 
 

@@ -66,8 +66,8 @@ _PLAIN_FIELDS: Final = _RELEASED + 1
 def _pack_outcome(outcome: TransactionOutcome) -> bytes:
     """Serialize a transaction's outcome.
 
-    Optional fields at the end are omitted while they have their default values. An outcome that uses no newer field
-    thus has the same bytes as in older releases.
+    Optional fields at the end are omitted while they have their default values. A new field therefore changes
+    no stored outcome or digest.
     """
     requirements = outcome.fit.to_stored(shortest=1)
     fields: tuple[Any, ...] = outcome[:_PLAIN_FIELDS]

@@ -442,7 +442,7 @@ class WriteModel:
         self._store_admin_outcome(event, TermCommandOutcome(seq, term.number, None, record.changes))
 
     def _record_change(self, term: Term, transaction: TransactionKey, event: Event, seq: int) -> None:
-        # At lower levels, the state must have the same digest as in older releases.
+        # A log at a lower level must keep its digest.
         if self.directory.format_level >= POSITIONS_LEVEL:
             term.last_changes.record(transaction, seq, attribution_of(event))
 

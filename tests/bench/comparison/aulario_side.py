@@ -208,8 +208,7 @@ def _send_through_faculties(
         seconds, client_s = time.perf_counter() - started_s, time.process_time() - client_started_s
     finally:
         context.destroy(linger=0)
-    uses_arrays = any(connection.uses_arrays for connection in connections.values())
-    return _Phase(results, latencies_ms, seconds, client_s, "arrays" if uses_arrays else "single requests")
+    return _Phase(results, latencies_ms, seconds, client_s, "arrays")
 
 
 def _connect(config: ClusterConfig, faculty: FacultyConfig, context: sockets.Context) -> FacultyConnection:

@@ -77,8 +77,6 @@ def undo_import(
     changes = plan.all_changes()
     if kept := kept_meetings_in_words(changes, ENGLISH):
         echo(f"note: {kept} --whole-term would change them too.", err=True)
-    if imported.needs_upgrade:
-        echo(f"note: {ENGLISH('import_undo.not_activated')}", err=True)
     if is_dry_run or not (yes and plan.has_changes):
         _print_changes(changes, output)
     if is_dry_run or not plan.has_changes:

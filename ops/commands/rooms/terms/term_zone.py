@@ -35,6 +35,6 @@ def term_zone(zone: str | None, principal: Principal, cluster: ClusterOptions) -
     if zone is None:
         click.echo(configured_zone() or f"{zone_name()} (this machine's; no zone is set)")
         return
-    plan = plan_time_zone(config.logged, Actor.with_key(principal), zone)
+    plan = plan_time_zone(Actor.with_key(principal), zone)
     send_directory_change(config, plan.command, plan.role, "choose the time zone")
     click.echo(f"The time zone is {plan.command.zone}.")

@@ -25,7 +25,7 @@ from ops.services.json_types import Input, Receipt, to_api_receipt
 from ops.web.api.endpoints import Name
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import ApiError, invalid_field_error
-from ops.web.api.writing.correction_id_reuse import CorrectionCalls, request_digest
+from ops.web.api.writing.correction_id_reuse import request_digest, was_event_caused_by_call
 from ops.web.api.writing.fields import (
     Accounts,
     DateList,
@@ -152,19 +152,17 @@ async def correct_term(call: Call, parameters: CorrectionPath, body: Correction)
     record = partial(
         call.record_in_audit_trail, "corrected a term", term=command.term, id=parameters.id, reason=command.reason
     )
-    calls = api.get_service(CorrectionCalls)
-    async with calls.lock_for_id(command.transaction_id):
-        answer = await api.commands.send_admin_command(plan.role, request, record, call.person)
-        if answer is not None and not (isinstance(answer, Res) and answer.status == commands.UNAVAILABLE):
-            plan.raise_unless_applied(answer.receipt)
-        if isinstance(answer, Res) and answer.code == NO_SUCH_ROOM:
-            raise ApiError(404, plain_reason(answer) or "unknown room", code=NO_SUCH_ROOM, field="room")
-        reply = require_result(answer)
-        assert isinstance(reply, TermChangeReply), "a correction is either applied or refused"
-        seq = reply.receipt.seq if reply.receipt else 0
-        await wait_until_readable(api, seq)
-        if seq and not calls.was_event_caused_by_call(seq, digest, correction, command.reason):
-            raise ApiError(409, f"this id was already used for another correction, event {seq}", code=CONFLICT)
+    answer = await api.commands.send_admin_command(plan.role, request, record, call.person)
+    if answer is not None and not (isinstance(answer, Res) and answer.status == commands.UNAVAILABLE):
+        plan.raise_unless_applied(answer.receipt)
+    if isinstance(answer, Res) and answer.code == NO_SUCH_ROOM:
+        raise ApiError(404, plain_reason(answer) or "unknown room", code=NO_SUCH_ROOM, field="room")
+    reply = require_result(answer)
+    assert isinstance(reply, TermChangeReply), "a correction is either applied or refused"
+    seq = reply.receipt.seq if reply.receipt else 0
+    await wait_until_readable(api, seq)
+    if seq and not was_event_caused_by_call(api.history, seq, digest, correction, command.reason):
+        raise ApiError(409, f"this id was already used for another correction, event {seq}", code=CONFLICT)
     sections = effect_records(applied_effects(api.history, command, seq, today()))
     remaining_closures = describe_remaining_closures(api.history, correction, today()) if command.reopens else []
     warning = "; ".join(remaining_closures) or None

@@ -8,7 +8,6 @@ from msgspec import Meta
 from ops.errors import OperationError
 from ops.services.bookings.effect_records import PastMeetings, meeting_texts
 from ops.services.json_types import Input
-from ops.text.translations import get_translations
 from ops.web.actions.import_undo import UndoJob
 from ops.web.api.endpoints import Name
 from ops.web.api.handler_context import Call
@@ -35,7 +34,6 @@ class UndoneChange(msgspec.Struct):
 class ImportUndoResult(msgspec.Struct):
     term: str
     changes: Annotated[list[UndoneChange], Meta(description="What no earlier call has undone.")]
-    warning: Annotated[str | None, Meta(description="Why ended meetings change although `whole_term` is not set.")]
 
 
 async def undo_import(call: Call, parameters: ImportPath) -> ImportUndoResult:
@@ -57,8 +55,7 @@ async def undo_import(call: Call, parameters: ImportPath) -> ImportUndoResult:
             outcome = await job.send(preview)
         except OperationError as error:  # only a 503 allows that something was changed
             raise unavailable_error(f"the undo is incomplete: {error}") from None
-    warning = get_translations("en")("import_undo.not_activated") if imported.needs_upgrade else None
-    return ImportUndoResult(imported.term, list(map(_to_undone_change, outcome)), warning)
+    return ImportUndoResult(imported.term, list(map(_to_undone_change, outcome)))
 
 
 def _to_undone_change(change: ImportChange) -> UndoneChange:

@@ -35,7 +35,6 @@ from ops.web.authentication.oidc.errors import SignInRefused, SignInUnavailable
 from ops.web.authentication.oidc.job import SignInJob
 from ops.web.authentication.roles import RoleResolver
 from ops.web.authentication.user import BLOCKED, NO_ROLE, OTHER_SUBJECT, OidcSession, SignedInUser
-from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 lazy from ops.web.authentication.oidc.provider import ProviderClient
 
 COOKIE_PREFIX: Final = "oidc1_"
@@ -66,7 +65,7 @@ class OidcSessions:
 
     def sign_in(self, claims: Claims) -> str:
         """Return the cookie of a new session. Raises SignInRefused or SignInUnavailable."""
-        self.check_format_level()
+        self.require_log()
         self._job.record_success()
         settings = self._require_settings()
         account = account_from_claims(settings, claims)
@@ -158,10 +157,9 @@ class OidcSessions:
             )
         return key
 
-    def check_format_level(self) -> None:
-        if not self._grants.log.directory.allows_people:
-            remedy = "start the cluster or, after an upgrade, run `aulario upgrade finish`"
-            raise SignInUnavailable(f"the log is not at format level {POSITIONS_LEVEL} yet; {remedy}")
+    def require_log(self) -> None:
+        if not self._grants.log.is_active:
+            raise SignInUnavailable("could not read the people from the log; start the cluster")
 
     def _require_settings(self) -> OidcConfig:
         if self.settings is None:
@@ -212,7 +210,7 @@ class OidcSessions:
     async def _check_provider(self) -> None:
         self._provider = None
         await self.provider().check()
-        self.check_format_level()
+        self.require_log()
 
     def key_digests(self) -> dict[str, str]:
         with suppress(SignInUnavailable):  # `job` reports it

@@ -5,7 +5,6 @@ from dataclasses import replace
 from functools import cached_property
 
 from projections.rooms.commands import Amendment
-from projections.rooms.directory.format_levels import SIXTH_LEVEL
 from projections.rooms.domain.date_scope import date_scope, is_term_over
 from projections.rooms.domain.origin import KEPT, NOT_KEPT, Origin
 from projections.rooms.domain.term_calendar import Occurrence
@@ -92,7 +91,6 @@ class ListComparison:
             options.since,
             completes_details=bool(options.replaces),
             corrects_rounding=bool(options.replaces) and not options.by_faculty,
-            is_activated=state.directory.is_active,
         )
         self._meetings = ListedMeetings(term.calendar, options.since)
         self.rows: list[RowComparison] = []
@@ -381,7 +379,6 @@ class ListComparison:
         return remainders
 
     def _build_list_rows(self, requests: Sequence[ImportedRequest]) -> Iterator[ListRow]:
-        records_kept_rooms = self._state.directory.format_level >= SIXTH_LEVEL
         for index, request in enumerate(requests):
             if (requirements := request.fit) is not None and requirements.hours:
                 rooms_kept = KEPT if request.keeps_room or self._context.keeps_rooms else NOT_KEPT
@@ -393,7 +390,7 @@ class ListComparison:
                     room=request.room if request.keeps_room else "",
                     meanings=request.meanings,
                     sources=request.sources,
-                    rooms_kept=rooms_kept if records_kept_rooms else "",
+                    rooms_kept=rooms_kept,
                 )
                 yield ListRow(index, request, request.names, origin)
 

@@ -65,15 +65,11 @@ class RowDifferences:
 
     Earlier releases stored no details and rounded dates to weeks. Unless `completes_details` or `corrects_rounding` is
     set, that alone does not make a row a changed row, so that a list that is sent again needs no operator's key.
-    `is_activated` means that the servers can amend names and features.
     """
 
-    def __init__(
-        self, term: Term, since: str, *, completes_details: bool, corrects_rounding: bool, is_activated: bool = False
-    ) -> None:
+    def __init__(self, term: Term, since: str, *, completes_details: bool, corrects_rounding: bool) -> None:
         self._term = term
         self._effective_from = since
-        self._is_activated = is_activated
         self._completes_details = completes_details
         self._corrects_rounding = corrects_rounding
         self.instructors = RowInstructors(term.calendar, since)
@@ -317,11 +313,8 @@ class RowDifferences:
     def _current_rooms(self, booking: TermBooking) -> tuple[str, ...]:
         return booking.rooms(self._term, self._effective_from)
 
-    def _are_rooms_suitable(self, row: ListRow, booking: TermBooking, *, has_grown: bool = False) -> bool:
-        requirements = row.request.requirements
-        suitable = rooms_suitable_for(
-            self._term.catalog, Requirements(requirements.seats if has_grown else 0, requirements.needs)
-        )
+    def _are_rooms_suitable(self, row: ListRow, booking: TermBooking) -> bool:
+        suitable = rooms_suitable_for(self._term.catalog, Requirements(needs=row.request.requirements.needs))
         return all(suitable >> room & 1 for room in booking.outcome.positions)
 
 

@@ -71,7 +71,7 @@ class RowInstructors:
 
     def add_to_amendment(self, amendment: Amendment, row: Requirements, booking: Requirements) -> Amendment:
         """Make an amendment also give a booking the instructors of its row."""
-        if not (row.assignments or booking.assignments):  # the form that needs no format level 4
+        if not (row.assignments or booking.assignments):
             return amendment._replace(accounts=row.accounts)
         with suppress(InvalidDates):  # the primary then refuses the amendment
             scope = date_scope(self._calendar, self._since).for_request(booking, self._calendar)

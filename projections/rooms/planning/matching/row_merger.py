@@ -52,20 +52,9 @@ class RowMerger(RowDifferences):
 
     def needs_new_request(self, row: ListRow, booking: TermBooking, fields: Sequence[str]) -> bool:
         """Return whether no amendment can make a change, which needs a new request instead."""
-        if ROOMS in fields or FACULTY in fields or (SECTIONS in fields and not self._is_activated):
+        if ROOMS in fields or FACULTY in fields:
             return True
-        if DATES in fields and self._adds_date_in_break(row, booking):
-            return True
-        # Until the log is activated, an amendment cannot add a feature, so the booking's room must have it already.
-        if self._is_activated:
-            return False
-        if set(self._merge_required_features(row, booking, fields)) <= set(booking.outcome.fit.needs):
-            return False
-        if HOURS in fields or DATES in fields:  # the section might get a room without the new features
-            return True
-        if NEEDS not in fields and SEATS not in fields:
-            return False
-        return not self._are_rooms_suitable(row, booking, has_grown=SEATS in fields)
+        return DATES in fields and self._adds_date_in_break(row, booking)
 
     def _adds_date_in_break(self, row: ListRow, booking: TermBooking) -> bool:
         """Return whether a row lists a date in a break for a series that has begun, and so must go on skipping them."""
@@ -143,10 +132,9 @@ class RowMerger(RowDifferences):
         )
         if SECTIONS in fields:
             amendment = amendment._replace(name="" if row.names[0] == booking.request.names[0] else row.names[0])
-        if self._is_activated:
-            needs = self._merge_required_features(row, booking, fields)
-            if set(needs) != set(current.needs):
-                amendment = amendment._replace(needs=needs)
+        needs = self._merge_required_features(row, booking, fields)
+        if set(needs) != set(current.needs):
+            amendment = amendment._replace(needs=needs)
         if HOURS not in fields and DATES not in fields:
             return amendment
         times = self.merged_times(row, self._regular_times(booking), fields, booking)

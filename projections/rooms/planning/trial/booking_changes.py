@@ -12,7 +12,6 @@ from projections.rooms.commands import (
     CorrectPlacements,
     Result,
 )
-from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
@@ -137,7 +136,6 @@ class BookingChanges:
         return AppliedChanges(self._rows, self._steps, awaited_rooms)
 
     def _change_bookings(self, follows_steps: bool) -> None:
-        can_reverse = self._dry_run.state.directory.format_level >= MOMENTS_LEVEL
         while self._amendments or self._exchanges or self._moves:
             step_count = len(self._steps)
             self._amend()
@@ -149,9 +147,8 @@ class BookingChanges:
             if not follows_steps:  # such a sender sends each kind of step once, so there can be no second round
                 break
             if len(self._steps) == step_count:
-                # Nothing else succeeded. A replacement may still fit into the room of the booking that it replaces,
-                # but releasing that first is safe only if the release can be reversed.
-                may_release_first = can_reverse and self._options.releases_missing
+                # Nothing else succeeded. A replacement may still fit into the room of the booking that it replaces.
+                may_release_first = self._options.releases_missing
                 if may_release_first and self._replace(moves_at_once=True, may_release_first=True):
                     continue
                 if not (self._books_around_dates and self._use_nearly_free_rooms(may_release_first)):

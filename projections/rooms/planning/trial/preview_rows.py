@@ -164,11 +164,7 @@ class RowPreparer:
         room_mask = sum(1 << room for room in booking.outcome.positions)
         applied = (*current.wishes, row.room) if booking.origin.room else current.wishes
         preferences = (normalize_name(label) for label in requirements.wishes if label not in applied)
-        can_amend_needs = self._dry_run.state.directory.is_active
-        has_other_needs = (
-            not can_amend_needs and row.has_stated_field("needs") and set(requirements.needs) != set(current.needs)
-        )
-        return has_other_needs or any(room_mask & ~self._rooms_by_label.get(label, room_mask) for label in preferences)
+        return any(room_mask & ~self._rooms_by_label.get(label, room_mask) for label in preferences)
 
     def _prepare_untimed_row(self, index: int, row: PreviewRow) -> PreviewRow:
         """Return a row without meeting times. It was sent before if its id, or one derived from it, is known."""

@@ -52,9 +52,9 @@ def test_new_faculties_get_ids_that_no_faculty_has_had(tmp_path):
     assert plan_new_faculties(config, [], {"Law": 1}).names_by_new_id == {4: "Law"}
 
 
-@pytest.mark.parametrize(("is_active", "count", "message"), [(True, 61, "limit is 60"), (False, 1, "upgrade finish")])
-def test_no_faculty_is_offered_over_the_limit_or_before_the_activation(tmp_path, is_active, count, message):
-    config = replace(new_cluster(tmp_path), logged=LoggedSettings(is_active))
+@pytest.mark.parametrize(("is_known", "count", "message"), [(True, 61, "limit is 60"), (False, 1, "not running")])
+def test_no_faculty_is_offered_over_the_limit_or_without_a_running_cluster(tmp_path, is_known, count, message):
+    config = replace(new_cluster(tmp_path), logged=LoggedSettings(is_known))
     offer = plan_new_faculties(config, [], {f"College {number}": 1 for number in range(count)})
     assert not offer.can_add
     assert message in offer.error

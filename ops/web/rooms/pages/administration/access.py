@@ -83,7 +83,7 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Pag
             if {principals.faculty(faculty_id), principals.program(faculty_id)} <= available
         }
         grants = _manageable_grants(person, people)[::-1]
-        grantable = _grantable_principals(person, history)
+        grantable = _grantable_principals(person)
         roles = _token_roles(person, ordered_faculties(config.faculty_names(), history), translate)
         query = clean_text(request.query_params.get("buscar", ""))
 
@@ -98,8 +98,7 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Pag
             "list_people": list_people,
             "query": query,
             "searched_account": account_of(query),
-            "allows_people": history.directory.allows_people,
-            "has_accounts": history.directory.allows_people and bool(config.web.socket or config.web.oidc),
+            "has_accounts": bool(config.web.socket or config.web.oidc),
             "tokens": [grant for grant in grants if grant.kind == TOKEN],
             "feeds": [grant for grant in grants if grant.kind == FEED and not bears_person_name(grant)],
             "is_operator": operator_principal(person) is not None,
@@ -240,7 +239,7 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Pag
         is_confirmed = form.get("confirmado") == name
         chosen = selected or role.split()
         show_errors = partial(render_access_page, request, 400, token_name=name, token_role=role, chosen=selected)
-        grantable = _grantable_principals(person, history)
+        grantable = _grantable_principals(person)
         if not grantable.keys() >= set(chosen):
             raise HTTPException(403)
         if not chosen:
@@ -305,14 +304,14 @@ def _manageable_grants(person: SignedInUser, people: UserSessions) -> list[Acces
     return [token for token in all_tokens if token.creator == person.audit_name]
 
 
-def _grantable_principals(person: SignedInUser, history: RequestHistory) -> dict[str, Principal]:
+def _grantable_principals(person: SignedInUser) -> dict[str, Principal]:
     """Return the principals that a person may give a token. None of them reads more than the person."""
     if person.grant and not operator_principal(person):
         return {}  # a token would outlast the link
     roles = [principal for principal in person.identities if principal.kind in ROLES]
     if operator_principal(person):
         roles.append(principals.REQUESTER)
-    if roles and tokens.allows_visitors(history.directory):
+    if roles:
         roles.append(principals.VISITOR)
     return {str(role): role for role in roles}
 

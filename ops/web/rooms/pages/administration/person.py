@@ -89,7 +89,7 @@ def remove_person(request: Request, form: FormData) -> Response:
     # These come first, because operators who remove themselves can send nothing afterwards.
     selected = [grant for grant in sessions.grants.list_valid_grants() if grant.id in selected_ids]
     is_shared = revoke_grants(sessions, operator, selected)
-    if account and sessions.grants.log.directory.allows_people:
+    if account:
         # A token that the person created while the form was open was not shown, and ends.
         kept_ids = tuple(each for each in str(form.get("mostrados", "")).split() if each not in selected_ids)
         is_shared &= _send(request, "removed a person", plan_removal(operator.actor, account, kept_ids))

@@ -155,9 +155,8 @@ def build_routes(
         is_zone_only = "zona" in form and ("solo_zona" in form or "desde" not in form)
         # An unedited zone is not saved again, because someone may have changed it since the form was shown.
         if is_zone_only or zone not in ("", form.get("zona_antes")):
-            settings = logged_settings_from_history(follower.history)
             try:
-                zone_plan = plan_time_zone(settings, signed_in_user(request).actor, zone)
+                zone_plan = plan_time_zone(signed_in_user(request).actor, zone)
             except InvalidInput as error:
                 return await show_dates_form(request, form_values=form, zone_error=error.text(translate))
         query = {"periodo": term, "volver": _booking_url(request), "zona": "1" if zone_plan else ""}

@@ -101,7 +101,7 @@ def build_routes(
             usual=map_builder.default_term,
             rules_of=follower.history.rules,
             status_of=status_of,
-            choices=choices if follower.history.directory.is_active else [],
+            choices=choices,
             is_sample=map_builder.has_sample_rooms(map_builder.default_term),
             is_operator=operator_principal(current_user(request)) is not None,
             **context,

@@ -43,7 +43,6 @@ from ops.web.views.selected_meeting import (
 from ops.web.views.time_input import parse_times_input
 from projections.rooms.commands import NOT_FREE, CorrectPlacements
 from projections.rooms.decisions.blocking_requests import HeldRoom
-from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.meeting_times import is_weekly
@@ -75,8 +74,8 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Pa
         shown_seq = max(parse_displayed_seq(form, follower), booking.number)
         shown = _form_values(booking_of(history, booking.number, shown_seq), translate)
         edited = _edited_values(form, shown, current)
-        # The booking form has one field for both. Until the upgrade is finished, only the title can change.
-        is_named_by_title = history.directory.is_active and current[NAME] == current[TITLE]
+        # The booking form has one field for both.
+        is_named_by_title = current[NAME] == current[TITLE]
 
         def render_form(errors: Mapping[str, str], problem: str = "", blocking: int | None = None) -> Response:
             continuation = form_values_of_continuation(booking)
@@ -88,7 +87,6 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Pa
                 values=current | edited,
                 details=_detail_fields(state),
                 is_named_by_title=is_named_by_title,
-                has_accounts=history.directory.format_level >= POSITIONS_LEVEL,
                 errors=errors,
                 problem=problem,
                 blocking=blocking,

@@ -43,7 +43,6 @@ from ops.web.views.rebooking import find_rebooking
 from ops.web.views.request_meetings import room_rows, rooms_by_building
 from ops.web.views.room_map import RoomMapBuilder
 from ops.web.views.selected_meeting import require_booking_from_url
-from projections.rooms.directory.format_levels import SETTINGS_LEVEL
 from projections.rooms.domain.meeting_times import restrict_to_weeks
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CONFIRMED, DENIED, EXPIRED, HELD, REJECTED, RELEASED
@@ -114,7 +113,6 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
             **_move_context(request, history, number),
             **_why_not_context(request, history, number),
             instructors=list(instructors_in_words(requirements, booking.calendar, translate)),
-            may_assign=history.directory.format_level >= SETTINGS_LEVEL,
             **booking_question_context(request, history, booking),
             entries=entries,
             last_seq=last,

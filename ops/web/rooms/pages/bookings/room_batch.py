@@ -37,8 +37,7 @@ def build_routes(config: ClusterConfig, follower: LogFollower) -> Sequence[PageR
 
     def job_and_term(request: Request) -> tuple[BatchJob, str]:
         term = request.query_params.get("periodo", "")
-        # Until an upgrade is finished, the log would not record the id that the undo needs.
-        if term not in history.terms or not history.directory.is_active:
+        if term not in history.terms:
             raise HTTPException(404)
         return BatchJob(config, follower, get_site_context(request).download_workers, signed_in_user(request)), term
 
@@ -94,7 +93,7 @@ def room_batch_context(request: Request, history: RequestHistory, overviews: Seq
     """Return the start page's link to the preview, and the outcome of the batch that its URL names."""
     context: dict[str, Any] = {"batch_url": "", "batch_count": 0, "batch_undo_url": ""}
     person = current_user(request)
-    if person is None or not history.directory.is_active:
+    if person is None:
         return context
     actor = person.actor
     for overview in overviews:  # a batch is for one term, and the one on the page comes first

@@ -29,7 +29,6 @@ from ops.web.views.feed_cache import MEDIA_TYPE
 from ops.web.views.own_bookings import state_key, summarize_request
 from ops.web.views.paging import select_page
 from ops.web.views.personal_week import PersonalWeek
-from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.directory.grants import PERSON
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RequestHistory
@@ -74,7 +73,6 @@ def build_routes(history: RequestHistory) -> Sequence[PageRoute]:
             page=page,
             terms=[(heading, list(bookings)) for heading, bookings in by_term],
             has_earlier=bool(earlier_requests(history, _require_account(request))),
-            may_subscribe=history.directory.format_level >= POSITIONS_LEVEL,
             in_words=partial(date_in_words, translate=translate, weekday=True),
             hours=time_range_in_words,
             summarize=partial(summarize_request, translate=translate),

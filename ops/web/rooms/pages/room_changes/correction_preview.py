@@ -22,7 +22,6 @@ from ops.config.time_zone import current_moment, today
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.correction_effects import applied_effects
 from ops.services.bookings.correction_scope import CorrectionScope
-from ops.services.bookings.corrections import find_concurrent_changes
 from ops.services.bookings.missing_rooms import plan_room_search
 from ops.services.bookings.undo import plan_undo
 from ops.services.closures.closure_texts import closure_name, lifted_closure_in_words
@@ -132,9 +131,6 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
             return RedirectResponse(f"{url}?mal=motivo", 303)
         pending_correction.command = pending_correction.command._replace(reason=reason)
         command = _apply_form_choices(pending_correction, form)
-        # The primary checks this too, but only from format level 3.
-        if not pending_correction.is_sent and find_concurrent_changes(follower.history, command, command.read_seq):
-            return await previews.preview_again(pending_correction, url)
         origin = pending_correction.origin
         action = PageAction(
             request, f"corrected a term: {origin.kind}", term=command.term, subject=origin.subject, reason=reason

@@ -96,7 +96,6 @@ def build_routes(config: ClusterConfig, follower: LogFollower) -> Sequence[PageR
             changes=[(change, import_change_in_words(change, translate)) for change in changes],
             kept=kept_meetings_in_words(changes, translate),
             whole_term_url=url_with_query(request.url.path, {WHOLE_TERM_FIELD: "1"}),
-            needs_upgrade=imported.needs_upgrade,
             faculties=history.faculties,
         )
 

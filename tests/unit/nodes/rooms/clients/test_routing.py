@@ -49,6 +49,6 @@ def test_when_a_request_bypasses_its_faculty(config, caller, faculty_id, term, k
     ],
 )
 def test_message_names_the_person_wherever_the_servers_permit_it(config, caller, role, attribution, message):
-    key, addressed = address(config, caller, role, message)
+    key, addressed = address(caller, role, message)
     assert (addressed.attribution or Attribution()) == attribution
     assert why_forbidden(key, addressed, 1) is None
