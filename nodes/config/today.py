@@ -7,6 +7,7 @@ Timestamps in the log, leases and deadlines always use the real clock.
 import os
 import time
 from datetime import UTC, datetime, tzinfo
+from functools import lru_cache
 from typing import Final
 
 from nodes.config.cluster import ConfigError
@@ -19,14 +20,18 @@ def wall_clock_us() -> int:
     return time.time_ns() // 1_000
 
 
+@lru_cache(maxsize=1)  # all requests of a batch have the same time
+def _time_in_zone(zone: tzinfo | None, now_us: int) -> datetime:
+    return datetime.fromtimestamp(now_us / 1_000_000, UTC).astimezone(zone)
+
+
 def current_time(zone: tzinfo | None, now_us: int | None = None) -> datetime:
     """Return the time in `zone`, or in this machine's zone for None. Raises ConfigError if `AULARIO_NOW` is invalid.
 
     `now_us` is the clock's reading, for callers that already have one.
     """
     if not (text := os.environ.get(NOW_VARIABLE)):
-        now = datetime.now(UTC) if now_us is None else datetime.fromtimestamp(now_us / 1_000_000, UTC)
-        return now.astimezone(zone)
+        return datetime.now(UTC).astimezone(zone) if now_us is None else _time_in_zone(zone, now_us)
     try:
         now = datetime.fromisoformat(text)
     except ValueError:

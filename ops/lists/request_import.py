@@ -14,7 +14,6 @@ from ops.lists.files.diagnostics import UNREAD_TIMES, UNUSABLE_ANSWERS
 from ops.lists.files.tables import SourceRow
 from ops.lists.tables.columns import Column
 from projections.rooms.directory.events import ImportAnswersSaved
-from projections.rooms.planning.changed_rows import listed_section_names
 from projections.rooms.planning.import_options import RoomlessSection
 from projections.rooms.planning.imported_request import ImportedRequest
 
@@ -162,16 +161,8 @@ class RequestImport:
         """
         if self.read_by_room is not None:
             by_room = self._read_again(self.read_by_room)
-            names = {
-                name
-                for _, request in self.combined_listings
-                for name in listed_section_names(request.program, request.fit)
-            }
-            groups = [
-                group
-                for group in by_room.combinable_listings
-                if names & listed_section_names(group.request.program, group.request.fit)
-            ]
+            names = {name for _, request in self.combined_listings for name in request.names}
+            groups = [group for group in by_room.combinable_listings if names.intersection(group.request.names)]
             return by_room.with_combined_sections(groups).with_named_rooms()
 
         def with_room_preference(request: ImportedRequest) -> ImportedRequest:

@@ -61,7 +61,6 @@ from ops.lists.times.row_weeks import RowWeeksParser
 from ops.lists.times.schedule_columns import unused_times
 from ops.lists.times.week_numbering import TERM_WEEKS
 from projections.rooms.domain.requirements import section_name
-from projections.rooms.planning.changed_rows import listed_section_names
 from projections.rooms.planning.import_options import RoomlessSection
 
 _RELEVANT_WORDS: Final = SECTIONS.all_words | DESCRIPTIVE_WORDS
@@ -297,7 +296,7 @@ def _apply_cross_listings(
         request = build_combined_request(members, students, group.capacity, builder.ids)
         rooms = tuple(dict.fromkeys(room for member in members for room in room_choices.get(member.transaction_id, ())))
         combinable.append(CrossListing(members, with_named_room(request, rooms)))
-        if listed_section_names(request.program, request.fit) & term.cross_listed_sections:
+        if term.cross_listed_sections.intersection(request.names):
             combined.append(combinable[-1])
         elif is_clash(group, members, request, term.catalog):
             clashes.add(request.transaction_id)

@@ -24,7 +24,7 @@ from projections.rooms.domain.moment import Moment
 from projections.rooms.queries.clashes import clashes_of_effects
 from projections.rooms.queries.effects import effects_of_event
 from projections.rooms.queries.personal_bookings import personal_bookings
-from projections.rooms.queries.shortfalls import other_times_for
+from projections.rooms.queries.shortfalls import RemedyKind, remedies_for_lost_room
 from projections.rooms.queries.undo import inverse_of
 from projections.rooms.queries.visibility import Reader
 from tests.unit.ops.web.mail.campus import CONFIG
@@ -113,7 +113,8 @@ class SeveralClasses:
         if (name := self.random.choice(("Biology", "Chemistry"))) in self.offers:
             return
         history, denial = self.registrar.history, self.booking(self.ids[name])
-        offer = self.random.choice(other_times_for(history, denial.number, self.today))
+        remedies = remedies_for_lost_room(history, denial.number, self.today, 0)
+        offer = self.random.choice([remedy for remedy in remedies if remedy.kind == RemedyKind.OTHER_TIME])
         request = plan_offer(history, ACTOR, denial, remedy_form_key(offer), "", str(uuid4())).command
         self.registrar.submit(request)
         self.offers[name] = request.transaction_id

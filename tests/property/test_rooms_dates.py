@@ -19,7 +19,6 @@ from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.export import EventExporter
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import AllocationHistory
-from projections.rooms.queries.allocations_from_export import AllocationsFromExport
 from projections.rooms.queries.explanations import build_explanation
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.requests import RequestQuery
@@ -29,6 +28,7 @@ from projections.rooms.queries.undo import inverse_of
 from projections.rooms.queries.utilization import UtilizationQuery
 from projections.rooms.state import write_model
 from projections.rooms.state.term import Term
+from tests.export_reader.allocations import AllocationsFromExport
 from tests.unit.rooms.dated_histories import HOURS, OPERATOR, TERM, WEEKS, DatedHistory, RunningTermHistory
 
 SEEDS = range(12)

@@ -48,7 +48,6 @@ from projections.rooms.event_encoding import VERSIONS
 from projections.rooms.history.export import EventExporter
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.queries.effects import booking_at
 from projections.rooms.queries.undo import inverse_of
 from projections.rooms.replay import EventDigest
 from tests.replay.activated_history import add_activated_history
@@ -318,7 +317,7 @@ def cancel_bookings(driver: Driver) -> None:
         requirements = Requirements(group=name, dates=((day, 840, 900),))
         driver.do(Reserve(name, 1, "F1", 1, "P1", term, 1, 0, False, requirements, planned="A2", accept=True))
         history = RequestHistory.of(driver.batches)
-        booking = booking_at(history, *history.rows_with_id(name), history.seq)
+        booking = history.bookings_with_id(name)[0].to_state()
         [meeting] = booking.dated_times(booking.meetings).occurrences()
         base = CorrectPlacements(f"cancel {name}", term, "operator:ana", "speaker is ill")
         driver.do(BookingEditor(booking, base).select_meeting(meeting.day).cancel())

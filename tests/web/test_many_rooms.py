@@ -11,7 +11,7 @@ from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from ops.config.directory import config_in_force
 from ops.lab.scratch_directory import find_free_base_port
-from projections.rooms.domain.catalog import parse_rooms
+from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.limits import ROOMS_MAX
 from projections.rooms.machine import RoomsMachine
 from tests.process.running_cluster import aulario, wait_for
@@ -26,16 +26,11 @@ class University:
     """A cluster whose log the test writes directly."""
 
     def __init__(self, directory: Path) -> None:
-        rows = [
-            {
-                "id": f"B{1 + number % BUILDINGS:02d}-C{1 + number // BUILDINGS:03d}",
-                "kind": "classroom",
-                "building": f"B{1 + number % BUILDINGS:02d}",
-                "seats": "40",
-            }
-            for number in range(ROOMS_MAX)
-        ]
-        self._driver = Driver(RoomsMachine(parse_rooms(sorted(rows, key=lambda row: row["id"]))))
+        rooms = []
+        for number in range(ROOMS_MAX):
+            building = f"B{1 + number % BUILDINGS:02d}"
+            rooms.append(Room(f"{building}-C{1 + number // BUILDINGS:03d}", "classroom", building, 40))
+        self._driver = Driver(RoomsMachine(Catalog.of(sorted(rooms))))
         self._driver.begin_epoch()
         self._term = config_in_force(directory).term
         self._log = LmdbLog.open(directory / "server-a")

@@ -89,8 +89,6 @@ class AuthMonitor:
             else:
                 self._monitor_stopped = True
 
-    take_told = read_connection_events
-
     def close(self) -> None:
         """Process the remaining events and close the monitor. Call this after closing the monitored socket.
 

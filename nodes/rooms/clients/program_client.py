@@ -90,11 +90,6 @@ class NoAnswer(NamedTuple):
     elapsed_us: int
     attempts: int
 
-    @property
-    def retry_advice(self) -> str:
-        """A sentence that tells the user how to retry safely."""
-        return f"retry with transaction id {self.transaction_id} to get the result; the request will not run twice"
-
 
 def random_request(random: Random, program: str, term: str | None = None) -> ProgramRequest:
     """Return a random request for 7–10 classrooms and 2–4 labs (requirement A3)."""

@@ -125,7 +125,7 @@ def _check_attribution(attribution: Attribution, _fields: Mapping[str, Any]) -> 
 
 
 _CHANNEL: Final = validated_type("text", f"must be one of {', '.join(CHANNELS)}", lambda value: value in CHANNELS)
-ATTRIBUTION: Final = record_type(
+_ATTRIBUTION_MAP: Final = record_type(
     declare_message(
         Attribution,
         None,
@@ -138,7 +138,21 @@ ATTRIBUTION: Final = record_type(
         Field("rol", "role", NAME, ""),
         rule=_check_attribution,
     )
-)._replace(words="map")
+)
+
+
+@lru_cache(maxsize=64)  # an import gives thousands of requests the same attribution
+def _read_attribution_texts(items: tuple[tuple[str, str], ...]) -> Any:
+    return _ATTRIBUTION_MAP.read(dict(items))
+
+
+def _read_attribution(value: Any) -> Any:
+    if type(value) is dict and _are_texts(value.values()):
+        return _read_attribution_texts(tuple(value.items()))
+    return _ATTRIBUTION_MAP.read(value)
+
+
+ATTRIBUTION: Final = _ATTRIBUTION_MAP._replace(read=_read_attribution, words="map")
 
 
 # --- The reason of a RES: English text, with an optional code (`motivo`) and values (`valores`)

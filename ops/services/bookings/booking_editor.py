@@ -119,7 +119,7 @@ class BookingEditor:
             if selected and scope.first is not None and scope.first == scope.last:
                 self._require_time_for_each_meeting(selected, amendment)
         if amendment.dates:
-            return self._to_backward_compatible_form(amendment, scope)
+            return self._with_date_as_hours_and_week(amendment, scope)
         if self.series and self.meetings and amendment.weeks is None and not amendment.cancels:
             self._require_achievable_times(amendment, scope)
         hours = amendment.hours or self.booking.requirements.hours
@@ -206,8 +206,8 @@ class BookingEditor:
         # Within the series' days, a gap is a cancellation.
         return bool(requested_times(calendar, hours) & (gaps - new.days))
 
-    def _to_backward_compatible_form(self, amendment: Amendment, scope: CorrectionScope) -> Amendment:
-        """State a booking's single new date as hours and a week if possible, which older servers understand too."""
+    def _with_date_as_hours_and_week(self, amendment: Amendment, scope: CorrectionScope) -> Amendment:
+        """State a booking's single new date as hours and a week if possible, as new requests do."""
         requirements, calendar, dates = self.booking.requirements, self.booking.calendar, amendment.dates
         is_whole = not (scope.first or scope.last) and self._resolve_scope_times(scope) == ALWAYS
         if not (dates and calendar and is_whole) or requirements.has_extended_fields or dates[0][0] != dates[-1][0]:

@@ -68,7 +68,7 @@ class CorrectionScope(NamedTuple):
         """Return the command limited to this scope. Raises InvalidCorrection."""
         self.check(command.term, calendar)
         first, last, hours, *_ = self
-        if first and last and calendar and not amends:  # the form that older servers understand too
+        if first and last and calendar and not amends:
             return command._replace(at=calendar.periods(first, last, hours))
         return command._replace(at=(Period(hours),) if hours else None, **self._command_date_fields(calendar))
 

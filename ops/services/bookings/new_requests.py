@@ -46,7 +46,7 @@ def apply_date_range(
     if first and last:
         calendar.times(first, last, requirements.hours)  # its errors suggest the date that was meant
     resolved = resolve_dates(requirements, calendar)
-    if len({day for day, _, _ in requirements.dates}) == 1:  # the form that older servers understand too
+    if len({day for day, _, _ in requirements.dates}) == 1:  # a retry of a logged request must have the same form
         return requirements._replace(hours=resolved.hours, weeks=resolved.weeks, dates=())
     return requirements
 

@@ -22,7 +22,7 @@ from projections.rooms.domain.limits import LABELS_ASKED_MAX
 
 _NAMES: Final = ("change_id", "id", "list_name", "program", "reason", "room", "term")
 _LATER_ARGUMENTS: Final = ("accounts", "during", "spread")
-"""The arguments that came after release 0.4.0. A call that does not use them must keep its id across an upgrade."""
+"""The arguments that are part of an id only if they are used. The log has ids that were derived without them."""
 
 _Position = Annotated[int, msgspec.Meta(ge=0)]
 _Count = Annotated[int, msgspec.Meta(ge=0, le=1_000)]

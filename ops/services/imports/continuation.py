@@ -10,7 +10,7 @@ from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.requirements import WHOLE_TERM
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.import_options import ImportOptions
-from projections.rooms.planning.imported_request import CALENDAR_DATES, ImportedRequest
+from projections.rooms.planning.imported_request import ImportedRequest
 
 CONTINUATION_LIMIT: Final = timedelta(hours=12)
 """Long enough for any retry, and short enough that each nightly list is an import of its own."""
@@ -20,16 +20,11 @@ def import_digest(requests: Iterable[ImportedRequest], options: ImportOptions) -
     """Return a digest of a list's rows and options. It ignores the day, because a retry may come after midnight."""
     # Sets are sorted, because their order differs from process to process.
     choices = options._asdict() | {"since": options.since == WHOLE_TERM, "overruled": sorted(options.overruled)}
-    if not options.spread:  # release 0.7.0 lacks the option
-        del choices["spread"]
     del choices["answers"]  # a retry finds them in the log
     digest = sha256(ascii(choices).encode())
     for request in requests:
-        # Release 0.7.0 lacks CALENDAR_DATES, and may have made the first attempt.
-        row = request._asdict() | {"stated": sorted({*(request.stated or ())} - {CALENDAR_DATES})}
+        row = request._asdict() | {"stated": sorted(request.stated or ())}
         del row["former_keys"], row["is_spread"]  # they depend on the log, which the first attempt has changed
-        del row["has_crn"], row["member_ids"]  # release 0.8.0 lacks them
-        del row["former_times"]  # release 0.9.0 lacks it
         digest.update(ascii(row).encode())
     return digest.hexdigest()[:32]
 

@@ -1,8 +1,7 @@
 """Resolve the term and program of a room request.
 
 Requests arrive through faculty processes, each of which numbers its programs itself, and through web interfaces, which
-send only a name. Once the directory is active, the primary gives a program one id either way. Before that, only a
-retry is recognized by its program's name.
+send only a name. The primary gives a program one id either way.
 """
 
 from typing import Final

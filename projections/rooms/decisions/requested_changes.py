@@ -198,11 +198,6 @@ def add_boundaries(boundaries: set[int], sets: Iterable[Times], subject: str) ->
         raise CorrectionRefused(commands.BAD_FIELD, f"{subject} may have {limit}")
 
 
-def scope_of(term: Term, command: CorrectPlacements) -> Times:
-    """Return the times to which a correction applies. Raises CorrectionRefused if there are none."""
-    return _date_scope(term, command).times
-
-
 def _date_scope(term: Term, command: CorrectPlacements) -> DateScope:
     calendar = term.calendar
     try:

@@ -21,7 +21,7 @@ from typing import Any, Final, NamedTuple, TypeAlias
 import msgpack
 
 from es.limits import ENTRY_BYTES_MAX
-from es.name_validation import find_name_error, is_name, normalize_nfc
+from es.name_validation import find_name_error, is_name
 from projections.rooms.domain.limits import BUILDINGS_MAX, LABELS_MAX, ROOMS_MAX
 
 Row: TypeAlias = tuple[Any, ...]
@@ -436,33 +436,6 @@ def _lowest_building_from_position(building_at: tuple[int, ...], all_rooms: int)
             lowest_index = min(lowest_index, building_at[position])
         building_indexes.append(lowest_index)
     return tuple(reversed(building_indexes))
-
-
-def parse_rooms(rows: Iterable[Mapping[str, str]]) -> Catalog:
-    """Build a catalog from table rows with the columns id, kind, building and seats.
-
-    Raises CatalogInvalid with one message per invalid row. Rows are numbered from 1.
-    """
-    rooms: list[Room] = []
-    problems: list[str] = []
-    for number, row in enumerate(rows, start=1):
-        room = _parse_room(row)
-        if isinstance(room, Room):
-            rooms.append(room)
-        else:
-            problems.append(f"row {number}: {room}")
-    if problems:
-        raise CatalogInvalid(problems)
-    return Catalog.of(rooms)
-
-
-def _parse_room(row: Mapping[str, str]) -> Room | str:
-    room_id, kind, building, seats = (
-        normalize_nfc((row.get(name) or "").strip()) for name in Room._fields[:PLAIN_FIELDS]
-    )
-    is_number = seats.isascii() and seats.isdigit() and len(seats) <= 6
-    room = Room(room_id, kind, building, int(seats) if is_number else -1)
-    return room_error(room, seats) or room
 
 
 def room_error(room: Room, seats: str | None = None) -> str | None:

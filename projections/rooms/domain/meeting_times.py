@@ -266,8 +266,4 @@ def _slot_number(hour: str, minute: str) -> int:
     return (int(hour) * 60 + int(minute)) // SLOT_MINUTES
 
 
-in_order = sorted_hours
-"""The name under which this function was first released."""
-
-
 WORKING_HOURS: Final = parse_meeting_times(f"{day} 08:00-20:00" for day in DAYS[:5])

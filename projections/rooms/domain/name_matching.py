@@ -199,7 +199,3 @@ def _are_similar_room_ids(room_id: str, other_id: str) -> bool:
     words = set(_WORDS.findall(normalize_name(room_id)))
     other_words = set(_WORDS.findall(normalize_name(other_id)))
     return words <= other_words or other_words <= words
-
-
-in_order = name_sort_key
-"""The name under which this function was first released."""

@@ -257,7 +257,6 @@ class RequestColumns:
             if term.former:
                 term.restore_renames(self._first_request_seq(term))
             if term.closed_seq is None and self._has_accounts(term.name):
-                # `rows_of_term` needs `seq`, which the caller sets only afterwards.
                 for row in range(self.row_count_until(term.opened_seq), len(self.decided)):
                     if self.term_of(row) == term.name:
                         self._index_accounts(row)
@@ -321,13 +320,6 @@ class RequestColumns:
     def row_count_until(self, seq: int) -> int:
         """Return the number of requests decided up to event `seq`, which is also the row index of the next one."""
         return bisect_right(self.decided, seq)
-
-    def rows_of_term(self, name: str) -> Iterator[int]:
-        """Yield the row indexes of a term's requests, without reading those made before or after it was open."""
-        if (term := self.terms.get(name)) is not None:
-            for row in range(self.row_count_until(term.opened_seq), self.row_count_until(term.closed_seq or self.seq)):
-                if self.term_of(row) == name:
-                    yield row
 
     def rows_with_id(self, transaction_id: str) -> Iterator[int]:
         """Yield the row indexes of all requests with this transaction id."""
@@ -433,11 +425,6 @@ class RequestColumns:
     def requester_of(self, row: int) -> Requester:
         """Return the program that made a request."""
         return self.askers.values[self.asker[row]]
-
-    def program_of(self, row: int) -> str:
-        """Return the registered name of the program that made a request."""
-        requester = self.requester_of(row)
-        return self.programs[requester.faculty_id, requester.program_id]
 
     def transaction_id(self, row: int) -> str:
         """Return a request's transaction id as the client spelled it."""

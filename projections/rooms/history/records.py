@@ -168,9 +168,6 @@ class InternedValues[Value: Hashable]:
         self._index_by_value = {value: number for number, value in enumerate(self.values)}
 
 
-Once = InternedValues
-
-
 class RoomReassignment(NamedTuple):
     """A correction that gave a room to a request or took it away.
 

@@ -88,9 +88,6 @@ class RequestHistory(HistoryLookups):
             self.kinds.append(kind)
             self.subjects.append(subject)
 
-    feed = apply
-    """An alias of `apply`, kept for backward compatibility."""
-
     def _apply_kernel_event(self, entry: LogEntry) -> _Subject:
         event = kernel.decode_event(entry)
         if isinstance(event, kernel.OutageExtended):

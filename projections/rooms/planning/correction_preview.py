@@ -9,10 +9,8 @@ from projections.rooms.commands import Correct, CorrectPlacements, Release, Resu
 from projections.rooms.decisions.booking_states import booking_from_state, changed_bookings
 from projections.rooms.decisions.scratch_occupancy import section_name
 from projections.rooms.domain.attribution import Attribution
-from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.effects import BookingEffect, effect_between, sort_effects
 from projections.rooms.domain.moment import Moment
-from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import Rejected
 from projections.rooms.machine import RoomsMachine
@@ -69,48 +67,3 @@ def _rejected_requests(state: WriteModel, events: Sequence[Event]) -> Iterator[R
         key = event.body[0], event.request_id
         if event.type == Rejected.__name__ and (hold := state.holds.find(*key)) is not None:
             yield RejectedRequest(hold.seq, section_name(state, key), state.owner_of(key))
-
-
-class PreviewedMove(NamedTuple):
-    """A move from `room` to `to`. Either is None if the section has no room then."""
-
-    room: str | None
-    to: str | None
-    when: DatedTimes
-
-
-class PreviewedSection(NamedTuple):
-    """The effect of a correction on one section. `fit`, `unplaced` and `over_capacity` describe it afterwards."""
-
-    faculty_id: int
-    transaction_id: str
-    name: str
-    fit: Requirements
-    moves: Sequence[PreviewedMove]
-    unplaced: DatedTimes | None
-    over_capacity: Sequence[str]
-
-
-class CorrectionPreview(NamedTuple):
-    """The reply that a correction would get: a `Result` if it is refused. Sections that lack a room come first."""
-
-    answer: TermChangeResult | Result
-    sections: Sequence[PreviewedSection] = ()
-
-
-def preview_correction(machine: RoomsMachine, command: Correct | CorrectPlacements) -> CorrectionPreview:
-    """Like `preview_change`, but list only changes of room. Kept for backward compatibility."""
-    preview = preview_change(machine, command)
-    sections = [_previewed_section(effect) for effect in preview.effects if not effect.is_empty]
-    return CorrectionPreview(preview.answer, sections)
-
-
-def _previewed_section(effect: BookingEffect) -> PreviewedSection:
-    return PreviewedSection(
-        *effect.key,
-        name=effect.names[0],
-        fit=effect.requirements,
-        moves=[PreviewedMove(*change) for change in effect.room_changes],
-        unplaced=effect.unplaced,
-        over_capacity=effect.over_capacity,
-    )

@@ -4,7 +4,7 @@ from typing import Final, NamedTuple
 
 from projections.rooms.domain.headcount import headcount_as_seats, with_headcount
 from projections.rooms.domain.meeting_times import Hours, Weeks, is_weekly
-from projections.rooms.domain.origin import Origin, short_digest
+from projections.rooms.domain.origin import short_digest
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.planning.row_dates import is_short_event
 
@@ -87,10 +87,6 @@ class ImportedRequest(NamedTuple):
     @property
     def stored_row_id(self) -> str:
         return shorten_row_id(self.row_id)
-
-    def has_same_crn(self, origin: Origin | None) -> bool:
-        """Return whether a booking with this origin was imported under the row's registration number."""
-        return self.has_crn and origin is not None and origin.row_id == self.stored_row_id
 
     def as_sent(self) -> ImportedRequest:
         """Return the request with the room counts and requirements that the servers receive."""

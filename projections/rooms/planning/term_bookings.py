@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import NamedTuple, TypeAlias
 
 from projections.rooms.domain.date_scope import date_scope
@@ -117,9 +117,6 @@ class TermBooking:
     def room_counts(self) -> tuple[int, ...]:
         """The numbers of classrooms and labs in its row."""
         return self.origin.room_counts or self.request.room_counts
-
-    def with_outcome(self, outcome: TransactionOutcome) -> TermBooking:
-        return replace(self, outcome=outcome)
 
     @property
     def is_active(self) -> bool:

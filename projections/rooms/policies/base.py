@@ -5,10 +5,10 @@ A policy sees only the catalog, the free rooms and the request. Each decision re
 new one with a new name and number instead.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from typing import Final, NamedTuple
 
-from projections.rooms.domain.catalog import LAB, Catalog
+from projections.rooms.domain.catalog import Catalog
 from projections.rooms.events import OVER_CAPACITY
 
 
@@ -112,22 +112,3 @@ POLICY_NAMES: Final[dict[int, str]] = {
     OVER_CAPACITY: "over-capacity/1",
     FEWEST_ROOMS: "fewest-rooms/1",
 }
-
-
-def apply_room_moves(catalog: Catalog, rooms: RoomSelection, moved: Mapping[int, int | None]) -> RoomSelection:
-    """Apply a correction's moves to the rooms of an allocation.
-
-    A classroom that replaces a lab is listed under `mobile` (classrooms used as labs).
-    """
-    classrooms: list[int] = []
-    labs: list[int] = []
-    mobile_labs: list[int] = []
-    for position in (*rooms.classrooms, *rooms.labs, *rooms.mobile):
-        destination = moved.get(position, position)
-        if destination is None:
-            continue
-        if position in rooms.classrooms:
-            classrooms.append(destination)
-        else:
-            (labs if catalog.rooms[destination].kind == LAB else mobile_labs).append(destination)
-    return RoomSelection(*(tuple(sorted(positions)) for positions in (classrooms, labs, mobile_labs)))

@@ -39,11 +39,6 @@ def without_ended_meetings(state: BookingState, now: Moment) -> BookingState:
     return state._replace(released=state.released | ended)
 
 
-def booking_at(history: RequestHistory, row: int, seq: int) -> BookingState:
-    """Return a confirmed request as it was after event `seq`."""
-    return history.booking(row, seq).to_state()
-
-
 def booking_of(history: RequestHistory, number: int, seq: int | None = None) -> BookingState:
     """Return the request with this number after event `seq`: by default now or, if its term is closed, at its end."""
     booking = history.booking_by_number(number)

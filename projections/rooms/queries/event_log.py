@@ -80,10 +80,6 @@ class EventLogReader:
             ids = booking.term.catalog.ids
             yield booking.name, "" if room is None else ids[room], None if destination is None else ids[destination]
 
-    def moved_requests(self, seq: int) -> Collection[int]:
-        """Return the numbers of the requests whose rooms a correction changed, without duplicates."""
-        return dict.fromkeys(self._history.booking(move.row).number for move in self._history.moves_at(seq)).keys()
-
     def current_primary(self) -> Leader | None:
         """Return the primary as of the latest event.
 

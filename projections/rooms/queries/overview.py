@@ -50,11 +50,6 @@ def terms_on(
     return [*names, *years] if with_years else names
 
 
-def current_term(history: RequestHistory, today: date, default: str) -> str:
-    """Return the first of `terms_on`, or `default` if no open term contains `today`."""
-    return next(iter(terms_on(history, today, default)), default)
-
-
 def overview_of(history: RequestHistory, term: str, today: date, minute: int = 0) -> Overview:
     """Return the overview of an open or closed term. Raises KeyError for any other."""
     availability = Availability.of(history, term)

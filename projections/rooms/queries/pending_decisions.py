@@ -247,11 +247,6 @@ def denial_replaced_by(history: RequestHistory, booking: Booking) -> Booking | N
     return None
 
 
-def names_of_row(history: RequestHistory, row: int) -> tuple[str, ...]:
-    """Return a request's program and section, followed by the names of cross-listed sections."""
-    return history.booking(row).registered_names
-
-
 def _requests_that_may_replace_denials(history: RequestHistory, term: str) -> Iterator[Booking]:
     """Yield a term's requests from its first denial on, if their name or their origin lets them replace a denial."""
     if not (denials := list(history.bookings(term, [DENIED]))):

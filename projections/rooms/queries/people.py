@@ -11,11 +11,6 @@ def known_people(history: RequestHistory) -> list[str]:
     return sorted(history.people, key=lambda name: (fold_for_search(name), name))
 
 
-def person_of_event(history: RequestHistory, seq: int) -> str | None:
-    """Return the name of the person or token that caused an event, if it was recorded."""
-    return history.person(seq)
-
-
 def spellings_of_person(history: RequestHistory, name: str) -> set[str]:
     """Return the names in the log that differ from `name` at most in case and accents."""
     return {known for known in history.people if fold_for_search(known) == fold_for_search(name)}

@@ -120,12 +120,6 @@ def past_placements_of(history: RequestHistory, request: int) -> list[RoomPlacem
     return [RoomPlacement(ids[room], booking.dated_times(times)) for room, times, _ in booking.past_placements]
 
 
-def revisions_of(history: RequestHistory, request: int) -> list[Revision]:
-    """Return the corrections that moved or amended a request, oldest first."""
-    booking = history.booking_by_number(request)
-    return [_build_revision(booking.step_at(seq)) for seq in booking.correction_seqs]
-
-
 def revisions_at(history: RequestHistory, seq: int) -> list[Revision]:
     """Return the effect of event `seq` on each request that it moved or amended, in the order of its moves."""
     steps = {step.after.row: step for step in history.logged_steps_at(seq) if step.kind == "Corrected"}

@@ -60,7 +60,6 @@ class RemedyKind(StrEnum):
     ASK_AGAIN = "ask_again"
     MOVE_OTHER = "move_other"
     OTHER_TIME = "other_time"
-    FEWER_SEATS = "fewer_seats"  # never suggested, because the enrollment is a fact
     WITHOUT_FEATURE = "without_feature"
     FEWER_ROOMS = "fewer_rooms"
     SEVERAL_ROOMS = "several_rooms"
@@ -160,12 +159,6 @@ def shortfall_of(
         competitors=() if requirements.hours else [other for other in reason.others if other in competing_requests],
         remedies=list(_Remedies(history, number, today, minute).find_all()) if has_remedies else (),
     )
-
-
-def other_times_for(history: RequestHistory, number: int, today: date, minute: int = 0) -> list[Remedy]:
-    """Return other weekly hours at which a booking that has lost its room would find one."""
-    remedies = remedies_for_lost_room(history, number, today, minute)
-    return [remedy for remedy in remedies if remedy.kind == RemedyKind.OTHER_TIME]
 
 
 def remedies_for_lost_room(history: RequestHistory, number: int, today: date, minute: int = 0) -> list[Remedy]:

@@ -178,16 +178,6 @@ def timetable_extent(chronicle: RequestHistory, term: str, *, with_held: bool = 
     return TimetableExtent(SLOT_MINUTES * first, SLOT_MINUTES * last, 1 + max(day for day, *_ in spans))
 
 
-def programs_in(chronicle: RequestHistory, term: str) -> Sequence[str]:
-    """Return the sorted names of the programs that have rooms in a term, including cross-listed courses."""
-    return list(course_titles(chronicle, term))
-
-
-def course_titles(history: RequestHistory, term: str, *, with_held: bool = True) -> dict[str, str]:
-    """Return the programs of `programs_in`, each with a title of one of its sections, or "" if none has one."""
-    return titles_of_courses(history.bookings(term, _ACTIVE if with_held else (CONFIRMED, CLOSED)))
-
-
 def titles_of_courses(bookings: Iterable[Booking]) -> dict[str, str]:
     """Return `course_titles` for these bookings, which must be oldest first."""
     titles: dict[str, str] = {}
@@ -200,27 +190,9 @@ def titles_of_courses(bookings: Iterable[Booking]) -> dict[str, str]:
     return {name: titles[name] for name in sorted(titles, key=name_sort_key)}
 
 
-def instructor_requests(history: RequestHistory, term: str) -> dict[str, list[int]]:
-    """Return the numbers of a term's requests by instructor. The detail `instructor` separates names with `;`."""
-    requests: dict[str, list[int]] = {}
-    for booking in history.bookings(term):
-        for name in instructor_names(booking):
-            requests.setdefault(name, []).append(booking.number)
-    return requests
-
-
 def instructor_names(booking: Booking) -> list[str]:
     names = dict(booking.requirements.details).get("instructor", "").split(";")
     return [name.strip() for name in names if name.strip()]
-
-
-def requests_by_section_name(history: RequestHistory, term: str) -> dict[str, list[int]]:
-    """Return the numbers of the requests that have rooms in a term, by each name under which they are displayed."""
-    requests: dict[str, list[int]] = {}
-    for booking in history.bookings(term, (CONFIRMED, CLOSED)):
-        for name in () if booking.owner else section_names(booking):
-            requests.setdefault(name, []).append(booking.number)
-    return requests
 
 
 def section_names(booking: Booking) -> tuple[str, ...]:

@@ -257,13 +257,6 @@ def _check_week_numbers(history: RequestHistory, term: TermRoomHistory, seq: int
         raise _conflict_error(seq, term.date_change_seqs[-1], "moved week 1 of the term")
 
 
-def build_reversal_to_event(
-    history: RequestHistory, row: int, seq: int
-) -> tuple[Amendment | None, tuple[Change | PlacementChange, ...]]:
-    """Like `build_reversal_to_state`, for the state after event `seq`. Kept for backward compatibility."""
-    return build_reversal_to_state(history.booking(row), history.booking(row, seq).to_state())
-
-
 def build_reversal_to_state(
     booking: Booking, target: BookingState
 ) -> tuple[Amendment | None, tuple[Change | PlacementChange, ...]]:

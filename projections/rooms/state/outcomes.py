@@ -149,12 +149,6 @@ def pack_ended(ending: int, seq: int, asked: Reserved | Denied) -> bytes:
     return data
 
 
-def is_released(data: bytes) -> bool:
-    """Return whether a stored outcome has a `released_seq`, in a fraction of the time that `unpack` takes."""
-    values = msgpack.unpackb(data, use_list=False)
-    return len(values) > _RELEASED and values[_RELEASED] != 0
-
-
 def completion_order(data: bytes) -> bytes:
     """Return a key that sorts stored outcomes by `seq`, without unpacking them.
 

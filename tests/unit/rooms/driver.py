@@ -8,6 +8,10 @@ from es.codec import GENESIS_HASH, Batch, LogEntry, decode_batch, encode_batch
 from es.machine import Accepted, Decision, Event
 from es.replication import events as kernel
 from projections.rooms.commands import Answer, Proposal, Reserve, Result
+from projections.rooms.directory.commands import ChangeDirectory
+from projections.rooms.directory.events import FormatLevelRaised
+from projections.rooms.directory.format_levels import LOWEST_WRITTEN_LEVEL, NEWEST_LEVEL
+from projections.rooms.events import OPERATOR_ACTOR
 from projections.rooms.machine import RoomsMachine
 
 START = kernel.EpochStarted("a", ("a", "b"), "start", silence_ms=0, promote_ms=0)
@@ -26,8 +30,13 @@ class Driver:
         return self.decide(command, expire_first=expire_first).answer
 
     def decide(self, command: Any, *, expire_first: bool = True) -> Decision:
+        if self.machine.inventory.directory.format_level < LOWEST_WRITTEN_LEVEL:  # as the primary does
+            self._decide(ChangeDirectory("activate", FormatLevelRaised(NEWEST_LEVEL), OPERATOR_ACTOR))
         if expire_first:
             self.expire()
+        return self._decide(command)
+
+    def _decide(self, command: Any) -> Decision:
         decision = self.machine.decide(command, self.now_us)
         if isinstance(decision, Accepted):
             self._commit([(self.machine.name, event) for event in decision.events])

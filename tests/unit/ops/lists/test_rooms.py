@@ -14,7 +14,7 @@ from es.name_validation import is_name, normalize_nfc
 from ops.lists.answers.meanings import ROOM_MEANINGS, Answers, parse_value_option
 from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.rooms import RoomImport, read_rooms
-from projections.rooms.domain.catalog import Catalog, CatalogInvalid, Room, parse_rooms
+from projections.rooms.domain.catalog import Catalog, CatalogInvalid, Room
 from projections.rooms.domain.name_matching import normalize_name
 from tests.unit.ops.lists.files import open_document, workbook
 
@@ -483,7 +483,9 @@ def test_catalog_in_the_old_format_gives_the_same_rooms_in_file_order(
     writer.writeheader()
     writer.writerows(dict(zip(("id", "kind", "building", "seats"), row, strict=True)) for row in rows)
     try:
-        old_catalog = parse_rooms(csv.DictReader(StringIO(file.getvalue(), newline="")))
+        old_catalog = Catalog.of(
+            [Room(normalize_nfc(name), kind, normalize_nfc(at), seats) for name, kind, at, seats in rows]
+        )
     except CatalogInvalid:
         return
     new_catalog = read_rooms(file.getvalue().encode(), verbatim=True).catalog  # as the configured catalog is read

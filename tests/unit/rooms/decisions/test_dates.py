@@ -26,7 +26,7 @@ from projections.rooms.domain.meeting_times import parse_meeting_times, parse_we
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
-from projections.rooms.planning.correction_preview import preview_correction
+from projections.rooms.planning.correction_preview import preview_change
 from projections.rooms.queries.explanations import build_explanation
 from projections.rooms.queries.requests import RequestQuery
 from projections.rooms.queries.shortfalls import shortfall_of
@@ -177,13 +177,13 @@ def test_closure_relocates_meetings_by_date_and_leaves_the_rest_unplaced():
     assert (refusal.code, sorted(refusal.reason.values["sections"])) == ("NOT_FREE", ["Algebra", "Biology"])
     changes = tuple(campus.query.changes_to_vacate(["A-1"], TWO_WEEKS))
     command = campus.command(closes=("A-1",), at=TWO_WEEKS, changes=changes, allow_unplaced=True)
-    preview = preview_correction(campus.machine, command)
-    second_preview = preview_correction(campus.machine, command._replace(changes=preview.answer.changes))
+    preview = preview_change(campus.machine, command)
+    second_preview = preview_change(campus.machine, command._replace(changes=preview.answer.changes))
     assert campus.do(command) == preview.answer == second_preview.answer
     assert campus.days_in("Algebra", "A-2") == [october(12), october(19), october(21)]
     unplaced = [section.unplaced.date_ranges() for section in campus.query.unplaced_sections()]
     assert unplaced == [[(october(14), october(14))], [(october(16), october(16))]]
-    assert [section.unplaced for section in preview.sections] == [
+    assert [effect.unplaced for effect in preview.effects if not effect.is_empty] == [
         section.unplaced for section in campus.query.unplaced_sections()
     ]
     campus.do(Release("Exam", 1, ANA, "canceled"))

@@ -8,8 +8,9 @@ from ops.services.plans import Actor
 from projections.rooms.commands import Reserve
 from projections.rooms.directory.format_levels import TABLES_LEVEL
 from projections.rooms.domain.requirements import EVENTS_PROGRAM
+from projections.rooms.history.columns import CONFIRMED
 from projections.rooms.queries.pending_decisions import open_denials
-from projections.rooms.queries.timetable import program_requests, programs_in
+from projections.rooms.queries.timetable import program_requests, titles_of_courses
 from tests.unit.ops.services.erasure.campus import ErasureCampus
 from tests.unit.rooms.ruled_campus import NEXT_WEEK, OPERATOR, TERM, RuledCampus, on
 
@@ -34,7 +35,7 @@ def test_simultaneous_events_are_selected_only_by_their_exact_titles():
     assert book_event(campus, "a", "Algebra party") == book_event(campus, "b", "Choir", "A2") == "ACCEPTED"
     history = campus.history
     assert list(history.programs.values()) == [EVENTS_PROGRAM]
-    assert programs_in(history, TERM) == ["Algebra party", "Choir"]
+    assert list(titles_of_courses(history.bookings(TERM, (CONFIRMED,)))) == ["Algebra party", "Choir"]
     assert program_requests(history, TERM, "Algebra party") == {campus.booking("a").number}
     assert program_requests(history, TERM, "Algebra") == program_requests(history, TERM, EVENTS_PROGRAM) == set()
     campus.assert_consistent()

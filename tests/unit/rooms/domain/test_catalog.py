@@ -5,7 +5,7 @@ from dataclasses import fields
 
 import pytest
 
-from projections.rooms.domain.catalog import Catalog, CatalogInvalid, Room, default_catalog, parse_rooms
+from projections.rooms.domain.catalog import Catalog, CatalogInvalid, Room, default_catalog
 from projections.rooms.policies.base import choose_with_mobile_labs
 from tests.unit.rooms.histories import LABELLED
 
@@ -46,47 +46,6 @@ def test_catalog_can_be_built_from_the_first_releases_fields() -> None:
     catalog = default_catalog()
     released_fields = [getattr(catalog, field.name) for field in fields(Catalog)[:11]]
     assert Catalog(*released_fields).building_from == catalog.building_from
-
-
-def test_catalog_is_built_from_table_rows() -> None:
-    rows = [
-        {"id": " L1 ", "kind": "lab", "building": "B", "seats": "20"},
-        {"id": "C1", "kind": "classroom", "building": "B", "seats": "40"},
-    ]
-    assert parse_rooms(rows).rooms == (Room("C1", "classroom", "B", 40), Room("L1", "lab", "B", 20))
-
-
-@pytest.mark.parametrize(
-    ("row", "message"),
-    [
-        ({"id": ""}, "row 2: id must be 1 to 200 printable characters"),
-        ({"kind": "gym"}, "row 2: kind is 'gym', it must be one of classroom, lab"),
-        ({"building": "b" * 201}, "row 2: building must be 1 to 200"),
-        ({"seats": "-1"}, "row 2: seats is '-1'"),
-        ({"seats": "²"}, "row 2: seats is"),
-        ({"seats": "10001"}, "row 2: seats is"),
-        ({"id": "C1"}, "room id 'C1' occurs twice"),
-        ({"id": "C1\ufe0f"}, "row 2: id must be 1 to 200 printable characters without a space at either end (U+FE0F "),
-    ],
-)
-def test_invalid_row_is_reported_with_its_number_and_field(row: dict[str, str], message: str) -> None:
-    valid_row = {"id": "C1", "kind": "classroom", "building": "B", "seats": "40"}
-    with pytest.raises(CatalogInvalid) as error:
-        parse_rooms([valid_row, valid_row | {"id": "C2"} | row])
-    assert any(problem.startswith(message) for problem in error.value.problems)
-
-
-def test_room_names_are_normalized_to_nfc() -> None:
-    row = {"kind": "lab", "building": "Educacio\u0301n", "seats": "20"}
-    [room] = parse_rooms([row | {"id": "Biologi\u0301a"}]).rooms
-    assert (room.id, room.building) == ("Biolog\u00eda", "Educaci\u00f3n")
-    with pytest.raises(CatalogInvalid, match="occurs twice"):
-        parse_rooms([row | {"id": "Biologi\u0301a"}, row | {"id": "Biolog\u00eda"}])
-
-
-def test_error_names_the_missing_catalog_column() -> None:
-    with pytest.raises(CatalogInvalid, match="row 1: kind must be 1 to 200 printable characters"):
-        parse_rooms([{"id": "C1", "building": "B", "seats": "1"}])
 
 
 @pytest.mark.parametrize(

@@ -75,15 +75,6 @@ def test_invalid_hours_are_rejected(texts: list[str]) -> None:
         parse_meeting_times(texts)
 
 
-def test_reply_that_dropped_the_requested_hours_is_detected() -> None:
-    assert were_hours_ignored(Requirements(45, hours=MONDAY), Requirements(45)) and were_hours_ignored(
-        Requirements(hours=MONDAY), None
-    )
-    assert not were_hours_ignored(Requirements(hours=MONDAY), Requirements(hours=MONDAY)) and not were_hours_ignored(
-        Requirements(45), None
-    )
-
-
 def test_a_room_is_free_again_at_the_minute_at_which_a_meeting_ends() -> None:
     assert not hours_overlap(MONDAY, LATER)
     assert hours_overlap(MONDAY, parse_meeting_times(["MO 09:45-11:00"]))

@@ -14,7 +14,7 @@ from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import AllocationHistory
 from projections.rooms.queries.overview import overview_of
 from projections.rooms.queries.requests import RequestQuery
-from projections.rooms.queries.timetable import course_titles, instructor_requests, timetable_extent
+from projections.rooms.queries.timetable import timetable_extent, titles_of_courses
 from tests.unit.ops.log.stored_timetable import store
 from tests.unit.rooms.three_terms import three_terms
 
@@ -49,8 +49,8 @@ def test_views_of_the_open_term_decompress_no_other(history, monkeypatch):
     assert len(list(AllocationFilter(None, None, None, None, False).select_allocations(history))) == 1
     assert len(RequestQuery(history).search(term="fall")) == 2
     assert overview_of(history, "fall", date(2030, 9, 2)).has_requests
-    assert course_titles(history, "fall") == {"Algebra fall": ""}
-    assert (instructor_requests(history, "fall"), timetable_extent(history, "fall")) == ({}, None)
+    assert titles_of_courses(history.bookings("fall")) == {"Algebra fall": ""}
+    assert timetable_extent(history, "fall") is None
 
 
 def test_snapshot_from_another_build_of_zlib_equals_a_replay(history, tmp_path):

@@ -10,9 +10,9 @@ ROOT = Path(__file__).parents[4]
 SHARED_ATTRIBUTES = {"seq", "faculties", "programs", "terms", "directory", "epochs", "zone"}
 """The attributes of the history that hold no request. A new attribute counts as a column unless it is listed here."""
 ROW_METHODS = {
-    "parameters_of", "parameters_at", "requester_of", "program_of", "term_of", "result_of", "cancelled_seq",
+    "parameters_of", "parameters_at", "requester_of", "term_of", "result_of", "cancelled_seq",
     "placements", "past_placements", "placed_times", "ending_seq_at", "dated_release_at", "proposed_rooms", "hours",
-    "release_record", "transaction_id", "deadline_us", "is_undone", "row_of", "row_count_until", "rows_of_term",
+    "release_record", "transaction_id", "deadline_us", "is_undone", "row_of", "row_count_until",
     "rows_with_id", "occupant_marks", "occupant_of_mark", "conflict_predicate",
 }  # fmt: skip
 PRIVATE_BY_OWNER = {
@@ -43,5 +43,5 @@ def test_only_the_history_reads_its_columns():
 
 
 def test_a_use_of_a_column_is_found():
-    source = "self._history.ended[row], history.terms[name].given, api.history.program_of(row), booking.hours"
+    source = "self._history.ended[row], history.terms[name].given, api.history.term_of(row), booking.hours"
     assert len(list(column_uses(source))) == 3

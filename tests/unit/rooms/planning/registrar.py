@@ -195,7 +195,7 @@ class Registrar:
         history = self.history
         [row] = history.rows_with_id(transaction_id)
         requirements = history.parameters_of(row).fit._replace(origin=(), since=since, **values)
-        request = ProgramRequest(history.program_of(row), classrooms, 0, TERM, fit=requirements)
+        request = ProgramRequest(history.booking(row).program, classrooms, 0, TERM, fit=requirements)
         faculty_id = history.requester_of(row).faculty_id
         requirements = inherit_denied_row_origin(history, history.decided[row], faculty_id, request).fit
         return self._reserve(f"by hand {self.seq}", (0, "", faculty_id, request.program, classrooms, 0), requirements)

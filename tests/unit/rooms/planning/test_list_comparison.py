@@ -8,12 +8,11 @@ from projections.rooms.domain.meeting_times import parse_meeting_times, parse_we
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requested_dates import without_meetings
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.planning.changed_rows import match_rows
 from projections.rooms.planning.matching.comparison_results import Conflict
-from projections.rooms.queries.pending_decisions import names_of_row, open_denials
+from projections.rooms.queries.pending_decisions import open_denials
 from projections.rooms.queries.undo import inverse_of, last_correction
 from tests.unit.rooms.planning.campus import TERM
-from tests.unit.rooms.planning.registrar import HEADER, OPERATOR, Registrar
+from tests.unit.rooms.planning.registrar import OPERATOR, Registrar
 
 WEEKS = "Course,Section,Students,Hours,Weeks\n"
 LABS = "Course,Section,Students,Hours,Classrooms,Labs\n"
@@ -29,7 +28,7 @@ def registrar():
 
 def denied(registrar):
     history = registrar.history
-    return [names_of_row(history, row)[0] for row in open_denials(history, TERM)]
+    return [history.booking(row).registered_names[0] for row in open_denials(history, TERM)]
 
 
 @pytest.mark.parametrize("replaces", [None, True, False])
@@ -385,14 +384,6 @@ def test_row_for_a_closed_term_gets_the_real_reason(registrar):
     registrar.driver.do(CloseTerm(TERM, OPERATOR))
     registrar.preview("Art,A,35,Mo 8-10,")
     assert "is closed" in registrar.report.rows[0].reason
-
-
-def test_released_matching_function_still_finds_changed_rows(registrar):
-    registrar.send("Art,A,35,Mo 8-10,\nLaw,A,20,Tu 8-10,")
-    state = registrar.driver.machine.inventory
-    rows = registrar.read(HEADER + "Art,A,36,Mo 8-10,\nLaw,A,20,Tu 8-10,\nBio,A,20,We 8-10,").requests
-    matches = match_rows(rows, state, state.terms[TERM])
-    assert (matches[0].amendable.outcome.fit.seats, matches[1].unchanged.names, len(matches)) == (35, {"Law A"}, 2)
 
 
 def test_origin_survives_storage_and_one_of_another_program_is_ignored():

@@ -158,7 +158,7 @@ def test_explaining_a_difference_reads_only_the_bookings_of_the_previewed_room(m
     is_occupying = RequestHistory.is_occupying
 
     def record_occupant(self, holder, seq, hours):
-        examined.append(self.program_of(holder.row))
+        examined.append(self.booking(holder.row).program)
         return is_occupying(self, holder, seq, hours)
 
     monkeypatch.setattr(RequestHistory, "is_occupying", record_occupant)

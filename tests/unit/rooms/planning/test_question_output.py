@@ -12,9 +12,9 @@ from ops.text.translations import get_translations
 from ops.web.views.own_bookings import timeline_entries
 from ops.web.views.personal_week import PersonalWeek
 from projections.rooms.history.export import EventExporter
-from projections.rooms.queries.allocations_from_export import AllocationsFromExport
 from projections.rooms.queries.notices import find_notices
 from projections.rooms.queries.visibility import Reader
+from tests.export_reader.allocations import AllocationsFromExport
 from tests.laws.campus import TERM, run_command
 from tests.unit.ops.web.dated_site import Site
 from tests.unit.rooms.planning.office import HEADER, KEEP, dated, day, ranged

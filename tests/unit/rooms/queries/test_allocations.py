@@ -10,7 +10,7 @@ from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.history.export import EventExporter
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.allocations import CLOSED, CONFIRMED, RELEASED
-from projections.rooms.queries.allocations_from_export import AllocationsFromExport
+from tests.export_reader.allocations import AllocationsFromExport
 from tests.unit.rooms.driver import Driver
 from tests.unit.rooms.histories import STEPS, play
 from tests.unit.rooms.read_models import allocation_history

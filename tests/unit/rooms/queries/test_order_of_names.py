@@ -2,9 +2,10 @@
 
 from projections.rooms.domain.attribution import COMMAND, Attribution
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.history.columns import CONFIRMED
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.people import known_people
-from projections.rooms.queries.timetable import programs_in
+from projections.rooms.queries.timetable import titles_of_courses
 from tests.unit.rooms.directory.office import Office
 
 SPELLINGS = ["LEON", "LEÓN", "Leon", "León", "leon", "león"]
@@ -21,4 +22,7 @@ def test_cross_listed_courses_are_sorted_by_spelling_among_equal_names():
     office = Office()
     sections = tuple(f"{name} {number}" for number, name in enumerate(SPELLINGS))
     assert office.book("class", program="Arte", fit=Requirements(also=sections)) == "ACCEPTED"
-    assert programs_in(RequestHistory.of(office.batches), "2025-2") == ["Arte", *SPELLINGS]
+    assert list(titles_of_courses(RequestHistory.of(office.batches).bookings("2025-2", (CONFIRMED,)))) == [
+        "Arte",
+        *SPELLINGS,
+    ]

@@ -4,9 +4,10 @@ from datetime import date
 
 from ops.services.calendars.calendar_sections import select_sections
 from projections.rooms.domain.meeting_times import hour_texts, parse_meeting_times
+from projections.rooms.history.columns import CONFIRMED
 from projections.rooms.history.latency import LatencyReadModel
-from projections.rooms.queries.shortfalls import other_times_for
-from projections.rooms.queries.timetable import programs_in, weekly_timetable
+from projections.rooms.queries.shortfalls import RemedyKind, remedies_for_lost_room
+from projections.rooms.queries.timetable import titles_of_courses, weekly_timetable
 from tests.unit.rooms.ruled_campus import TERM, RuledCampus, weekly
 
 
@@ -17,7 +18,9 @@ def test_a_request_joins_the_timetable_when_it_is_approved_and_never_joins_a_cou
     assert len(weekly_timetable(campus.history, TERM)) == 1
     campus.answer("talk")
     history = campus.history
-    assert len(weekly_timetable(history, TERM)) == 2 and programs_in(history, TERM) == ["Algebra"]
+    assert len(weekly_timetable(history, TERM)) == 2 and list(
+        titles_of_courses(history.bookings(TERM, (CONFIRMED,)))
+    ) == ["Algebra"]
     assert len(weekly_timetable(history, TERM, program="Algebra")) == 1
     assert len(select_sections(history, TERM, program="Algebra").sections) == 1
 
@@ -39,5 +42,7 @@ def test_suggested_times_lie_within_the_opening_hours():
     campus = RuledCampus(hours=parse_meeting_times(["MO 08:00-10:00", "MO 15:00-17:00"]))
     for name in "abc":
         campus.book(name, weekly("MO 08:00-10:00", seats=20))
-    remedies = other_times_for(campus.history, campus.booking("c").number, date(2031, 3, 12))
-    assert [hour_texts(remedy.hours) for remedy in remedies] == [["MO 15:00-17:00"]]
+    remedies = remedies_for_lost_room(campus.history, campus.booking("c").number, date(2031, 3, 12))
+    assert [hour_texts(remedy.hours) for remedy in remedies if remedy.kind == RemedyKind.OTHER_TIME] == [
+        ["MO 15:00-17:00"]
+    ]

@@ -12,7 +12,7 @@ from projections.rooms.domain.meeting_times import DAYS, parse_meeting_times, pa
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.queries.overview import current_term, overview_of
+from projections.rooms.queries.overview import overview_of, terms_on
 from tests.unit.rooms.driver import Driver
 from tests.unit.rooms.fall_campus import ANA, FALL, MO_WE, TERM, TWO_WEEKS, FallCampus, october
 
@@ -171,4 +171,4 @@ def test_term_in_progress_takes_precedence_over_the_default_term():
     campus.book("Algebra", *MO_WE)
     campus.do(SetTermDates("spring", "2027-1", ANA, first="2027-01-11", last="2027-05-07"))
     days = october(14), date(2027, 1, 1), date(2027, 2, 1)
-    assert [current_term(campus.history, day, TERM) for day in days] == [TERM, TERM, "2027-1"]
+    assert [next(iter(terms_on(campus.history, day, TERM)), TERM) for day in days] == [TERM, TERM, "2027-1"]

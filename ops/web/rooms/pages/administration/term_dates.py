@@ -15,7 +15,6 @@ from es.name_validation import clean_text
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.messages import DatesRequest, DirectoryRequest, Res
 from ops.config.time_zone import configured_zone, current_moment, today
-from ops.log.logged_settings import logged_settings_from_history
 from ops.services.errors import InvalidInput
 from ops.services.plans import CommandPlan
 from ops.services.terms.between_terms import plan_years_for_gaps

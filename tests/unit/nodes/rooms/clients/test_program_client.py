@@ -101,7 +101,6 @@ def test_unanswered_request_returns_instructions_for_retrying(context: Context) 
     assert isinstance(reply, NoAnswer)
     assert reply.attempts == ATTEMPTS_MAX
     assert timeout.us == 1_000_000
-    assert reply.transaction_id in reply.retry_advice
     silent_router.close()
 
 

@@ -11,9 +11,9 @@ from projections.rooms.domain.taken_dates import AROUND_TAKEN_DATES
 from projections.rooms.history.export import EventExporter
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import AllocationHistory
-from projections.rooms.queries.allocations_from_export import AllocationsFromExport
 from projections.rooms.queries.import_summaries import list_imports, summarize_import
 from projections.rooms.queries.undo import last_correction
+from tests.export_reader.allocations import AllocationsFromExport
 from tests.laws.campus import TERM, run_command
 from tests.unit.ops.command import aulario, json_lines
 from tests.unit.ops.taken_dates import (

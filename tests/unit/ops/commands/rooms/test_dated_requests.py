@@ -5,10 +5,9 @@ import shlex
 import pytest
 
 from nodes.rooms.clients.sender import Sender
-from nodes.rooms.wire.messages import ProgramRequest, Res
+from nodes.rooms.wire.messages import Res
 from ops.commands.rooms.bookings import request as command
 from projections.rooms.domain.meeting_times import parse_meeting_times
-from projections.rooms.domain.requirements import Requirements
 from tests.unit.ops.in_process_command import run as run_in_process
 
 pytestmark = pytest.mark.slow
@@ -65,16 +64,3 @@ def test_contradictory_options_are_refused_before_sending(run, options, cause):
     status, errors, request = run("--faculty", "1", "--term", "T", "Art", "1", "0", *shlex.split(options))
     assert (status, request) == (2, None)
     assert cause in errors
-
-
-def test_note_names_what_an_older_server_ignored():
-    requirements = Requirements(hours=MONDAY, since="2026-10-21", details=(("title", "Carols"),))
-    reply = Res("t", "ACCEPTED", fit=Requirements(hours=MONDAY))
-    note = ignored_requirements_warning(ProgramRequest("Art", 1, 0, fit=requirements), reply)
-    assert "details were not stored" in note and "days that are over" in note
-    assert (
-        ignored_requirements_warning(
-            ProgramRequest("Art", 1, 0, fit=Requirements(since="2026-10-21")), Res("t", "ACCEPTED")
-        )
-        is None
-    )

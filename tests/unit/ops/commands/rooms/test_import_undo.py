@@ -28,12 +28,12 @@ from projections.rooms.event_encoding import event_of
 from projections.rooms.history.export import EventExporter
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import AllocationHistory
-from projections.rooms.queries.allocations_from_export import AllocationsFromExport
 from projections.rooms.queries.import_changes import Obstacle, import_changes
 from projections.rooms.queries.pending_decisions import open_denials
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.requests import RequestQuery
 from projections.rooms.queries.undo import MeetingsEnded, UndoRefused, inverse_of, last_correction
+from tests.export_reader.allocations import AllocationsFromExport
 from tests.unit.rooms.attributed_campus import AttributedCampus
 from tests.unit.rooms.spring_campus import FROM_TODAY, MONDAY, OPERATOR, TERM, TODAY, on
 from tests.unit.rooms.upgraded_campus import UpgradedCampus

@@ -7,7 +7,7 @@ from projections.rooms.commands import CloseTerm, Release
 from projections.rooms.history.export import EventExporter
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import AllocationHistory
-from projections.rooms.queries.allocations_from_export import AllocationsFromExport
+from tests.export_reader.allocations import AllocationsFromExport
 from tests.unit.ops.commands.rooms.spring_changes import select
 from tests.unit.ops.web.dated_site import Site
 from tests.unit.ops.web.dated_site import set_clock as set_clock

@@ -10,7 +10,7 @@ from typing import Any
 
 from projections.rooms.domain.taken_dates import AROUND_TAKEN_DATES
 from projections.rooms.queries.allocations import CLOSED, CONFIRMED, RELEASED, Allocation
-from projections.rooms.queries.placements_from_export import ExportedPlacements
+from tests.export_reader.placements import ExportedPlacements
 
 Transaction = tuple[int, str]
 """A faculty id and a transaction id. The pair may be reused after its term is closed (A10)."""
