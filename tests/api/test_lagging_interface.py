@@ -11,6 +11,7 @@ import pytest
 from ops.web import process
 from ops.web.live import log_follower, primary_link
 from ops.web.live.log_follower import LogFollower
+from ops.web.live.position_tracker import PositionTracker
 from tests.api.browser import Browser, new_link
 from tests.api.second_interface import second_interface_behind
 from tests.process.running_cluster import wait_for
@@ -34,7 +35,7 @@ def several_machines():
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(process, "spans_machines", lambda _: True)
         patch.setattr(primary_link, "LEVEL_WITHIN_US", 1_000_000_000)  # the lagging interface stays ready
-        patch.setattr(log_follower, "POSITIONS_LEVEL", float("inf"))
+        patch.setattr(PositionTracker, "start", lambda _: None)  # as with NATS
         yield
 
 

@@ -14,6 +14,7 @@ from nodes.rooms.clients.position import position_in
 from ops.lab.scratch_directory import find_free_base_port
 from ops.web import process
 from ops.web.live import log_follower, position_tracker, primary_link
+from ops.web.live.position_tracker import PositionTracker
 from ops.web.live.primary_link import BEHIND
 from tests.api.second_interface import second_interface_behind
 from tests.api.writing import writer as writer
@@ -26,9 +27,9 @@ CALENDAR = "/horario/semana.ics?programa=Art"
 
 @pytest.fixture(params=["positions", "heartbeats"])
 def mode(request, monkeypatch):
-    """How the interface learns the primary's position. Before format level 3 and with NATS, it has only heartbeats."""
+    """How the interface learns the primary's position. With NATS, it has only heartbeats."""
     if request.param == "heartbeats":
-        monkeypatch.setattr(log_follower, "POSITIONS_LEVEL", float("inf"))
+        monkeypatch.setattr(PositionTracker, "start", lambda _: None)
 
 
 @pytest.fixture

@@ -17,7 +17,7 @@ from nodes.rooms.principals import principal
 from ops.cluster.sign_in_codes import create_sign_in_code, hash_sign_in_code
 from ops.commands.cluster.grants import open_grant_log
 from ops.web.authentication import UserSessions
-from ops.web.live import log_follower
+from ops.web.live.position_tracker import PositionTracker
 from tests.api.browser import LINKS, Browser, new_link
 from tests.api.client import exported_events
 from tests.api.feeds import grants_of
@@ -30,7 +30,7 @@ TOKENS = "/sistema/programas"
 @pytest.fixture
 def lagging(api, tmp_path, monkeypatch):
     """Yield an interface that does not ask the primary, as with NATS, so that only the primary can refuse a grant."""
-    monkeypatch.setattr(log_follower, "POSITIONS_LEVEL", float("inf"))
+    monkeypatch.setattr(PositionTracker, "start", lambda _: None)
     with second_interface(api, tmp_path) as client:
         yield client
 

@@ -8,7 +8,7 @@ from nodes.config.cluster import ClusterConfig, FacultyConfig
 from projections.rooms.commands import Reserve, SetTermDates
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import FormatLevelRaised
-from projections.rooms.directory.format_levels import POSITIONS_LEVEL
+from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import Requirements
@@ -68,7 +68,7 @@ def fill_term(config: ClusterConfig, sections: int, dates: tuple[str, str] | Non
     def prepare(numbers: Sequence[int]) -> list[ChangeDirectory | SetTermDates]:
         commands: list[ChangeDirectory | SetTermDates] = []
         if lecturers and 0 in numbers:
-            commands.append(ChangeDirectory("level", FormatLevelRaised(POSITIONS_LEVEL), OPERATOR_ACTOR))
+            commands.append(ChangeDirectory("level", FormatLevelRaised(NEWEST_LEVEL), OPERATOR_ACTOR))
         if dates and 0 in numbers:
             commands.append(SetTermDates("dates", config.term, OPERATOR_ACTOR, *dates))
         return commands

@@ -20,8 +20,6 @@ import click
 from es.codec import Batch
 from nodes.rooms.wire.messages import ProgramRequest
 from projections.rooms.commands import Amendment, Release
-from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.catalog import CLASSROOM, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times
@@ -69,9 +67,8 @@ def measure(sections: int, against: Path | None) -> None:
 def _import_lists(sections: int) -> tuple[list[Batch], list[tuple[int, int]]]:
     """Return the log's batches, and the first and last event of each import."""
     rooms = tuple(Room(room_id(number), CLASSROOM, "B", 40, ()) for number in range(sections // SECTIONS_PER_ROOM))
-    registrar: Any = Registrar(has_dates=True, is_activated=True, rooms=rooms)  # type: ignore[no-untyped-call]
+    registrar: Any = Registrar(has_dates=True, rooms=rooms)  # type: ignore[no-untyped-call]
     random, ranges, requests = Random(0), [], dict[int, tuple[str, tuple[int, ...]]]()
-    registrar.driver.do(ChangeDirectory("level", FormatLevelRaised(4), OPERATOR))
     for name, share in CHANGED_SHARES.items():
         first = registrar.seq + 1
         with registrar.attributed(Attribution(import_id=name)):

@@ -32,10 +32,6 @@ from ops.config.time_zone import configured_zone, set_display_zone
 from ops.log.local_log import LocalLog, empty_history
 from ops.log.log_source import LogSource
 from projections.rooms.commands import UNAVAILABLE
-from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised
-from projections.rooms.directory.format_levels import NEWEST_LEVEL
-from projections.rooms.events import OPERATOR_ACTOR
 from tests.laws.memory_server import MemoryConnection
 from tests.unit.rooms.driver import Driver, fold
 
@@ -126,7 +122,7 @@ def _ask_stopped_faculty(_faculty, _endpoint, request, *_, **__):
 
 
 @contextmanager
-def opened_campus(format_level=NEWEST_LEVEL, *, room_list=ROOM_LIST, setup=SETUP):
+def opened_campus(*, room_list=ROOM_LIST, setup=SETUP):
     """Replace the sockets, the log's files, the clock and the source of ids. Yield a campus with an empty term."""
     replacements = {
         "nodes.rooms.clients.sender.DirectClient": lambda *arguments: MemoryConnection(_CurrentDriver(), *arguments),
@@ -164,7 +160,6 @@ def opened_campus(format_level=NEWEST_LEVEL, *, room_list=ROOM_LIST, setup=SETUP
         ID_SOURCE.seed("setup")
         campus = Campus(create_configured_machine(config)).connect()
         campus.driver.begin_epoch()
-        campus.driver.do(ChangeDirectory("activate", FormatLevelRaised(format_level), OPERATOR_ACTOR))
         for words in setup:
             outcome = run_command(*words)
             assert outcome.status == 0, outcome

@@ -1,7 +1,6 @@
 """A key that the log revokes ends on all machines, whatever their files say."""
 
 import json
-import os
 import shutil
 from contextlib import closing
 
@@ -11,9 +10,10 @@ from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from nodes.keys.principals import principal
 from nodes.keys.secret_keys import load_secret
-from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import FormatLevelRaised
 from projections.rooms.domain.catalog import default_catalog
+from projections.rooms.event_encoding import event_of
+from projections.rooms.events import NAME
 from projections.rooms.machine import RoomsMachine
 from tests.links.machines import ADDRESSES, machines_in
 from tests.process.running_cluster import wait_for
@@ -93,7 +93,7 @@ def install_at_third_level(machines):
     machines.run("a", "aulario init --dir old --faculties 1")
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
-    driver.do(ChangeDirectory("upgrade", FormatLevelRaised(3), "operator"))
+    driver.commit(NAME, event_of(FormatLevelRaised(3), "operator", "upgrade"))
     with closing(LmdbLog.open(machines.home("a") / "old/server-a")) as log:
         log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
     machines.run("a", "aulario backup backup --dir old")
@@ -105,22 +105,9 @@ def install_at_third_level(machines):
     machines.run("a", "aulario status --wait")
 
 
-def test_revoked_key_that_a_server_allows_works_until_the_activation_which_names_it_first(machines):
+def test_log_of_an_early_release_revokes_a_key_on_all_servers(machines):
     install_at_third_level(machines)
     ana = create_key_on_laptop(machines, "operator:ana", "a")
-    assert "on all servers" not in machines.run("b", f"aulario keys revoke operator:ana --key {ana}")
     assert_key_works(machines, "operator:ana", 2040)
-
-    keyboard, terminal = os.openpty()
-    try:
-        os.write(keyboard, b"n\n")
-        declined = machines.attempt("b", "aulario upgrade finish", stdin=terminal)
-    finally:
-        os.close(keyboard)
-        os.close(terminal)
-    assert declined.returncode == 1 and f"{ana} of operator:ana" in declined.stderr
-    assert_key_works(machines, "operator:ana", 2041)
-
-    activated = machines.attempt("b", "aulario upgrade finish")
-    assert activated.returncode == 0 and ana in activated.stderr
+    assert "on all servers" in machines.run("b", f"aulario keys revoke operator:ana --key {ana}")
     assert_key_is_revoked(machines, "operator:ana")

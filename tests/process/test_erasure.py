@@ -52,7 +52,6 @@ def test_person_is_erased_after_the_upgrade(tmp_path, create_cluster):
 
     with cluster(directory, "--profile", "slow") as running:
         running.wait_in_sync()
-        run("upgrade", "finish")
         run("people", "add", EVA, "--as", "lecturer")
         order_seq = re.search(r"order (\d+)", run("people", "erase", EVA, "--yes"))[1]
         wait_at_rest(running)

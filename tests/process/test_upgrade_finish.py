@@ -1,4 +1,4 @@
-"""`aulario upgrade finish` on a new cluster. tests/links/test_upgrade.py runs it on a released one."""
+"""`aulario upgrade finish` on a new cluster."""
 
 from nodes.replication.status_client import fetch_status
 from ops.config.directory import config_path

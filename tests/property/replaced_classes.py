@@ -17,8 +17,6 @@ from ops.services.plans import Actor
 from ops.web.mail.messages import draft_messages
 from ops.web.views.own_bookings import timeline_entries
 from projections.rooms.commands import Amendment, SetTermDates, SetTermRules, TermChangeResult
-from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY
 from projections.rooms.domain.moment import Moment
 from projections.rooms.queries.clashes import clashes_of_effects
@@ -56,8 +54,7 @@ class SeveralClasses:
 
     def __init__(self, seed, monkeypatch):
         self.random, self.monkeypatch, self.done = Random(seed), monkeypatch, Counter()
-        self.registrar = registrar = Registrar(has_dates=True, is_activated=True)
-        registrar.driver.do(ChangeDirectory("level", FormatLevelRaised(4), OPERATOR))
+        self.registrar = registrar = Registrar(has_dates=True)
         registrar.driver.do(SetTermRules("rules", TERM, OPERATOR, "everyone", lock_past=False))
         self.set_day(FIRST_DAY)
         self.meetings, self.ids, self.offers, self.readers, self.holidays = {}, {}, {}, {}, []

@@ -24,8 +24,6 @@ from ops.web.mail.messages import draft_messages
 from ops.web.views.personal_week import PersonalWeek
 from projections.rooms.audit.checker import check_rooms
 from projections.rooms.commands import Change, CorrectPlacements, SetTermRules, TermChangeResult
-from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised
 from projections.rooms.domain.attribution import PROXY, Attribution
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.moment import Moment
@@ -81,8 +79,7 @@ class Term:
         self.random, self.monkeypatch, self.done = Random(seed), monkeypatch, Counter()
         self.has_guest, self.keeps_guest = seed % 3 == 0, False
         self.operations = [each for each in OPERATIONS if not (self.has_guest and each.startswith("hand_over"))]
-        self.registrar = registrar = Registrar(has_dates=True, is_activated=True)
-        registrar.driver.do(ChangeDirectory("level", FormatLevelRaised(4), OPERATOR))
+        self.registrar = registrar = Registrar(has_dates=True)
         registrar.driver.do(SetTermRules("rules", TERM, OPERATOR, "everyone", lock_past=False))
         self.set_day(FIRST_DAY)
         self.hours = self.listed_hours = [(0, 8), (3, 8)]

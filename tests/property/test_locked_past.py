@@ -47,13 +47,10 @@ STEPS = 250
 class RandomCommands:
     """Commands for past and future days alike, with and without the sender's date."""
 
-    def __init__(self, seed, level):
+    def __init__(self, seed):
         self.random, self.history = Random(seed), RequestHistory()
         self.campus = RuledCampus(lock_past=True, notice_hours=0, pending_max=50)
-        self.level = level
-        self.campus.raise_level(level)
-        if level >= 3:
-            self.campus.book("office", Requirements(5), REGISTRAR, "S1")
+        self.campus.book("office", Requirements(5), REGISTRAR, "S1")
         for number in range(6):
             self.campus.book(f"class {number}", Requirements(5, hours=self.hours()), REGISTRAR)
 
@@ -73,7 +70,7 @@ class RandomCommands:
         return self.day(), start, start + 60
 
     def requirements(self):
-        is_all_week = self.level >= 3 and self.random.random() < 0.15
+        is_all_week = self.random.random() < 0.15
         series = Requirements(5, hours=() if is_all_week else self.hours())
         return self.random.choice(
             (
@@ -153,7 +150,7 @@ class RandomCommands:
 def test_no_operation_changes_a_meeting_of_an_earlier_day():
     succeeded, refused = Counter(), Counter()
     for seed in range(8):
-        commands = RandomCommands(seed, level=2 + seed // 4)
+        commands = RandomCommands(seed)
         past = commands.past()
         for step in range(STEPS):
             if step % 12 == 11:

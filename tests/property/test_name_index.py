@@ -7,8 +7,6 @@ import pytest
 
 from ops.web.views.word_search import matches_all_words
 from projections.rooms.commands import Amendment, CloseTerm, Release
-from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import DirectoryActivated, FormatLevelRaised
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.name_matching import search_key
 from projections.rooms.domain.requirements import EVENTS_PROGRAM, Requirements
@@ -71,8 +69,6 @@ def check_lookups(history, rng):
 def test_index_finds_what_a_scan_finds(seed):
     rng = random.Random(seed)
     campus = SpringCampus()
-    for event in (DirectoryActivated(), FormatLevelRaised(6)):
-        campus.do(ChangeDirectory("change", event, "web:a", None))
     history = RequestHistory()
     with ThreadPoolExecutor(1) as other_thread:
         for number in range(120):

@@ -22,9 +22,6 @@ from ops.web.api.handler_context import ApiContext
 from ops.web.authentication import UserSessions
 from ops.web.live.log_follower import FollowerStatus, LogFollower
 from projections.rooms.commands import Amendment, CorrectPlacements, PlacementChange, Release, Reserve
-from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised
-from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.directory.grants import FEED
 from projections.rooms.domain.meeting_times import DAYS, parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.requirements import Requirements
@@ -64,7 +61,6 @@ class History:
     def __init__(self, seed):
         self.random, self.campus, self.succeeded = Random(seed), AttributedCampus(), Counter()
         self.names, self.released, self._names_before_correction = {}, set(), {}
-        self.campus.do(ChangeDirectory("upgrade", FormatLevelRaised(POSITIONS_LEVEL), OPERATOR))
 
     def play(self, count):
         for number in range(count):

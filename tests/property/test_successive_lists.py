@@ -70,8 +70,8 @@ class Story:
     """
 
     def __init__(self, seed):
-        self.is_activated, self.done = bool(seed % 3), Counter()
-        self.random, self.registrar = Random(seed), Registrar(has_dates=True, is_activated=self.is_activated)
+        self.done = Counter()
+        self.random, self.registrar = Random(seed), Registrar(has_dates=True)
         self.today = FIRST_DAY - timedelta(days=self.random.choice((30, 3)))
         self.rows, self.hand_ids, self.corrected, self.sent, self.denials = {}, set(), {}, {}, {}
         self.released_by_crn, self.last_rows = {}, {}
@@ -224,7 +224,7 @@ class Story:
             assert transaction_id in reported | self.hand_ids or not self.meetings(section), "a stale booking is hidden"
         # An import that only dismissed denials cannot be undone.
         only_dismisses = not preview.rows_to_send and all(booking.is_denied for booking in preview.withdrawn_bookings)
-        if self.is_activated and registrar.seq > first_seq and not only_dismisses and self.random.random() < 0.25:
+        if registrar.seq > first_seq and not only_dismisses and self.random.random() < 0.25:
             self.undo(before)
         # A change that found no room may find one that the same import freed.
         elif not any(
@@ -302,7 +302,7 @@ class Story:
         assert section.fit.seats == row.seats or "seats" in corrected
         assert section.fit.title == row.title or "title" in corrected or transaction_id in self.hand_ids
         assert (section.name, section.faculty_id) == (row.name(name), row.faculty_id)
-        if self.is_activated and transaction_id not in self.hand_ids:
+        if transaction_id not in self.hand_ids:
             assert section.fit.needs == tuple(row.needs.split()) or "needs" in corrected
         if not corrected & {"slot", "cancel", "reschedule"}:
             assert self.meetings(section) == row.meetings(self.today)

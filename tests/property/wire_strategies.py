@@ -25,7 +25,6 @@ from nodes.rooms.wire.messages import (
 )
 from projections.rooms.commands import Amendment, Answer, Change, Days, PlacementChange, Proposal, Reserve, RoomPeriod
 from projections.rooms.directory.events import (
-    DirectoryActivated,
     ErasureOrdered,
     FormatLevelRaised,
     ImportStarted,
@@ -205,7 +204,6 @@ rules = st.builds(
 )
 renames = st.dictionaries(names, names, max_size=3).map(lambda renamed: tuple(renamed.items()))
 DIRECTORY_CHANGES = (
-    DirectoryActivated(),
     FormatLevelRaised(2),
     TimeZoneChosen("America/Bogota"),
     ErasureOrdered("ana@example.edu", ("Ana Muñoz",)),

@@ -43,7 +43,7 @@ PROOFS: Final = {
     "freeze": Proof("aulario drill freeze --cycles", 20),
     "partition": Proof("aulario drill partition --cycles", 20),
     "rolling_restart": Proof("aulario drill rolling-restart --cycles", 10),
-    "upgrade": Proof("python -m tests.prove.upgrade --count", 14, least=14),
+    "upgrade": Proof("python -m tests.prove.upgrade --count", 2, least=2),
     "upgrade_three_servers": Proof("python -m tests.prove.upgrade --servers 3 --count", 1),
     "lost_disks": Proof("python -m tests.prove.lost_disks --count", 30, least=2),
     "links": Proof("python -m tests.links.links --repeat", 20),

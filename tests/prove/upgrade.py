@@ -1,15 +1,15 @@
-"""`python -m tests.prove.upgrade`: upgrade an earlier release under load, as docs/operate/upgrade.md says.
+"""`python -m tests.prove.upgrade`: upgrade the previous release under load, as docs/operate/upgrade.md says.
 
-One process after the other ends and starts again in this checkout's version. After each, and after the
-activation, a client of the earlier release asks for rooms. In the end both logs must be equal and contain every result
-that any client saw, and the servers' state digests must agree. If Prometheus is installed, it watches the upgrade,
-and no alert may fire. One release also starts a dated term, which uses the new features afterwards
-(tests.prove.upgraded_term). Release 0.3.0 must agree with the new state digests, and read the log until the
-activation. So must later ones. The servers of 0.4.0, and clusters of more than two, are also killed after each step.
+One process after the other ends and starts again in this checkout's version. After each, a client of the previous
+release asks for rooms. In the end both logs must be equal and contain every result that any client saw, and the
+servers' state digests must agree. While the servers' versions differ, the bookings of a running term are changed
+(tests.prove.upgraded_term).
+
+Every second run, and any with more than two servers, also kills each primary after each step, so that both versions
+decide and replay. In the other runs Prometheus watches the upgrade if it is installed, and no alert may fire.
 tests/links/test_upgrade.py covers the web interface's users.
 """
 
-import json
 import os
 import shutil
 import signal
@@ -46,34 +46,9 @@ from tests.prove.command import command, replay, start
 from tests.prove.upgraded_term import UpgradedTerm
 
 NAME: Final = "prove.upgrade"
-LAST_RELEASE: Final = "fdc11670"
-RELEASE_WITH_DATES: Final = "850ba79a"
-FIRST_LEVEL_RELEASE: Final = "a17b8bdb"
-SECOND_LEVEL_RELEASE: Final = "79e729be"
-THIRD_LEVEL_RELEASE: Final = "5b08bbe0"
-FOURTH_LEVEL_RELEASE: Final = "39d2fd51"
-FIFTH_LEVEL_RELEASE: Final = "2f7173c0"
-SIXTH_LEVEL_RELEASE: Final = "1cbefcb0"
-PREVIOUS_RELEASES: Final = ("f6d802bd", "600600d9", "9edbb1b2")
-RELEASES_WITH_LEVELS: Final = (
-    *PREVIOUS_RELEASES,
-    SIXTH_LEVEL_RELEASE,
-    FIFTH_LEVEL_RELEASE,
-    FOURTH_LEVEL_RELEASE,
-    THIRD_LEVEL_RELEASE,
-    SECOND_LEVEL_RELEASE,
-    FIRST_LEVEL_RELEASE,
-)
-RELEASES: Final = (
-    *RELEASES_WITH_LEVELS,
-    LAST_RELEASE,
-    RELEASE_WITH_DATES,
-    "1183dad",
-    "fcd682b",
-    "ce06df7",
-)
+PREVIOUS_RELEASE: Final = "f6d802bd"
 REPOSITORY: Final = Path(__file__).parents[2]
-SOURCE: Final = ("es", "projections", "nodes", "ops", "pyproject.toml")
+SOURCE: Final = ("aulario", "es", "projections", "nodes", "ops", "pyproject.toml")
 """Without `pyproject.toml`, a release would report the version of the installed package as its own."""
 _PYTHON: Final = "RELEASE_PYTHON"
 FACULTIES, PROGRAMS, CLIENTS = 2, 2, 2
@@ -84,37 +59,33 @@ LOAD_ALERTS: Final = frozenset({"LabsExhausted", "NotEnoughRooms"})
 
 
 def upgrades(count: int, seed: int, servers: int = 2, python: str = sys.executable) -> RunSeriesSummary:
-    """Run `count` upgrades, cycling through the earlier releases, which run under the interpreter `python`."""
+    """Run `count` upgrades, from the previous release, which runs under the interpreter `python`."""
     began_s = time.monotonic()
     failures, details = [], {"seed": seed}
     repeat = f"{NAME} --servers {servers} --python {python}"
     for number in range(count):
-        release = RELEASES[number % len(RELEASES)]
+        has_kills = number % 2 == 1 or servers > 2
         with scratch_directory("upgrade") as scratch:
-            problems, figures = _upgrade(release, scratch.path, seed + number, servers, python)
+            problems, figures = _upgrade(scratch.path, seed + number, servers, python, has_kills=has_kills)
             scratch.is_kept = bool(problems)
-        failures += [
-            CheckFailure(f"from {release}: {problem}", replay(repeat, count, seed, scratch.path))
-            for problem in problems
-        ]
-        details |= {f"{release}: {name}": figure for name, figure in figures.items()}
+        failures += [CheckFailure(problem, replay(repeat, count, seed, scratch.path)) for problem in problems]
+        details |= {f"run {number + 1}: {name}": figure for name, figure in figures.items()}
     return RunSeriesSummary(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), details)
 
 
 def _upgrade(
-    release: str, directory_root: Path, seed: int, servers: int, python: str
+    directory_root: Path, seed: int, servers: int, python: str, *, has_kills: bool
 ) -> tuple[list[str], Mapping[str, int]]:
     """Upgrade one cluster, and return its problems and figures."""
-    old_release = {**extract_release(release, directory_root / "former"), _PYTHON: python}
+    old_release = {**extract_release(PREVIOUS_RELEASE, directory_root / "former"), _PYTHON: python}
     directory = directory_root / "cluster"
     base = find_free_base_port()
-    size = ("--servers", servers) if servers > 2 else ()  # the first releases lack the option
-    run_release(old_release, "init", "--dir", directory, "--base-port", base, "--faculties", FACULTIES, *size)
+    run_release(
+        old_release, "init", "--dir", directory, "--base-port", base, "--faculties", FACULTIES, "--servers", servers
+    )
     config = config_in_force(directory)
-    # Earlier releases take a moment to notice new keys, and would count the load's first connections as refusals.
     ensure_keys(config, (principals.faculty(FIRST_CLIENT_ID + number) for number in range(CLIENTS)))
     upgraded = {"prometheus"}
-    has_kills = release == SECOND_LEVEL_RELEASE or servers > 2
     is_watched = shutil.which("prometheus") is not None and not has_kills  # kills raise alerts
     # A server finds its workers' module in the release's directory. `shift` drops the supervisor's interpreter.
     script = f'cd "$PYTHONPATH" && shift && exec "${_PYTHON}" "$@"'
@@ -131,15 +102,13 @@ def _upgrade(
         if is_watched:
             supervisor.start_auxiliary("prometheus", ["prometheus", "--interval-s", "1", *dir_option])
             supervisor.await_ready(lambda: None if is_ready(config) else "Prometheus does not answer", READY_WITHIN_S)
-        term = UpgradedTerm(config) if release == RELEASE_WITH_DATES else None
-        has_levels = release in RELEASES_WITH_LEVELS
+        terms: list[UpgradedTerm] = []
         # A lighter load keeps the log short, so that the servers compare digests every few seconds.
-        rest_ms = 100 if has_levels else 0
-        load = SustainedLoad(config, programs=PROGRAMS, clients=CLIENTS, seed=seed, rest_ms=rest_ms)
+        load = SustainedLoad(config, programs=PROGRAMS, clients=CLIENTS, seed=seed, rest_ms=100)
         load.start()
         try:
             pauses = {}
-            moment_before, order = None, _order(config)
+            order = _order(config)
             for name in order:
                 began_us = read_clock().boot_us
                 upgraded.add(name)
@@ -147,30 +116,21 @@ def _upgrade(
                 run_release({}, "status", "--wait", "--dir", directory)
                 run_release(old_release, "request", "Historia", 1, 0, "--faculty", 1, "--dir", directory)
                 pauses[f"longest pause after {name}, ms"] = _pause_ms(load, began_us)
-                if term is not None:
-                    term.try_older_processes(upgraded)
-                if name.startswith("server-"):  # so that the first one sends digests to a server of the earlier release
-                    supervisor.await_ready(partial(_lacks_digest, config, name), DIGEST_WITHIN_S)
-                if has_levels and name == order[1]:  # the only time that the servers' versions differ
-                    supervisor.await_ready(partial(_lacks_comparison, config), DIGEST_WITHIN_S)
-                if has_kills:
-                    _kill_each_primary(config, supervisor, load)
-            if release == FIRST_LEVEL_RELEASE:
-                moment_before = _close_a_term(directory, "before")
-            if has_levels:
-                run_release(old_release, "audit", "check", "--dir", directory)
+                are_servers_mixed = name == order[1]
+                for _ in range(len(config.servers) if has_kills else 1):
+                    if are_servers_mixed:
+                        terms.append(UpgradedTerm(config, f"running-{len(terms)}"))
+                        supervisor.await_ready(partial(_lacks_comparison, config, _last_seq(config)), DIGEST_WITHIN_S)
+                    if has_kills:
+                        _kill_primary(config, supervisor, load)
+            run_release(old_release, "audit", "check", "--dir", directory)
             run_release({}, "upgrade", "finish", "--dir", directory)
-            if has_kills:
-                _kill_each_primary(config, supervisor, load)
-            moment_after = _close_a_term(directory, "after")
             run_release(old_release, "request", "Historia", 1, 0, "--faculty", 1, "--dir", directory)
-            if term is not None:
-                term.use_new_features()
             drain_load(config, [load])
             verdict = check_consistency(config, [load], began_seq=0)
             # Only now, because a backup applies an event shortly after the primary has answered.
             levels = [server["format_level"] for server in fetch_cluster_status(config)["servers"]]
-            supervisor.await_ready(partial(_lacks_comparison, config), DIGEST_WITHIN_S)
+            supervisor.await_ready(partial(_lacks_comparison, config, 0), DIGEST_WITHIN_S)
             counts = {
                 counter: int(sum(metrics(server.http)[f"rsm_state_{counter}_total"] for server in config.servers))
                 for counter in ("comparisons", "mismatch")
@@ -184,26 +144,22 @@ def _upgrade(
     problems = [*verdict.violation_messages(), *([] if "logs equal" in audited else [audited])]
     problems += [f"the alert {alert} fired" for alert in sorted(alerts)]
     problems += ["the servers' state digests differed"] if counts["mismatch"] else []
-    problems += ["a moment was logged before the activation"] if moment_before else []
-    problems += [] if moment_after else ["no moment was logged after the activation"]
     problems += [f"a server has the format level {level}" for level in levels if level != NEWEST_LEVEL]
     figures = {"requests": verdict.requests, "results": verdict.result_count, "events": verdict.events}
     figures |= {"state comparisons": counts["comparisons"], "watched by Prometheus": is_watched}
-    if term is not None:
+    for term in terms:
         term.check_log()
         problems += term.problems
-        figures |= {"refused by old processes": term.refusal_count, "reported as ignored": term.ignored_count}
     return problems, figures | pauses
 
 
-def _kill_each_primary(config: ClusterConfig, supervisor: Supervisor, load: SustainedLoad) -> None:
-    """Kill and restart the primary and then its successor, so that each version takes over from the other."""
-    for _ in config.servers:
-        primary = wait_for(partial(_ready_primary, config), "a ready cluster")
-        load.journal.await_epoch_after(primary["epoch"])
-        os.kill(primary["pid"], signal.SIGKILL)
-        wait_for(lambda: load.journal.new_result, "a result from the next primary")
-        supervisor.restart_killed(process_label(primary))
+def _kill_primary(config: ClusterConfig, supervisor: Supervisor, load: SustainedLoad) -> None:
+    """Kill the primary, and restart it once another server has taken over."""
+    primary = wait_for(partial(_ready_primary, config), "a ready cluster")
+    load.journal.await_epoch_after(primary["epoch"])
+    os.kill(primary["pid"], signal.SIGKILL)
+    wait_for(lambda: load.journal.new_result, "a result from the next primary")
+    supervisor.restart_killed(process_label(primary))
     wait_for(partial(_ready_primary, config), "a ready cluster")
 
 
@@ -212,29 +168,16 @@ def _ready_primary(config: ClusterConfig) -> dict[str, Any] | None:
     return None if why_cluster_not_ready(status) else next(server for server in status["servers"] if server["active"])
 
 
-def _close_a_term(directory: Path, name: str) -> str | None:
-    """Open and close a term with this version, and return the moment that the event records."""
-    run_release({}, "request", "Historia", 1, 0, "--faculty", 1, "--term", name, "--dir", directory)
-    run_release({}, "term", "close", name, "--yes", "--dir", directory)
-    events = map(json.loads, run_release({}, "log", "export", "--dir", directory).splitlines())
-    [body] = (event["body"] for event in events if event["type"] == "TermClosed" and event["body"]["term"] == name)
-    moment: str | None = body.get("moment")
-    return moment
+def _last_seq(config: ClusterConfig) -> int:
+    return max(int(server["commit_seq"]) for server in fetch_cluster_status(config)["servers"])
 
 
-def _lacks_digest(config: ClusterConfig, name: str) -> str | None:
-    has_digest = any(
-        process_label(server) == name and server["state_digest"] for server in fetch_cluster_status(config)["servers"]
-    )
-    return None if has_digest else f"{name} has no state digest"
-
-
-def _lacks_comparison(config: ClusterConfig) -> str | None:
-    return (
-        "no state digests were compared"
-        if compare_state_digests(fetch_cluster_status(config)["servers"])["agree"] is None
-        else None
-    )
+def _lacks_comparison(config: ClusterConfig, first_seq: int) -> str | None:
+    """Return what is missing until the servers' digests agree at an event from `first_seq` on."""
+    comparison = compare_state_digests(fetch_cluster_status(config)["servers"])
+    if comparison["agree"] and comparison["seq"] >= first_seq:
+        return None
+    return f"no equal state digests from event {first_seq} on: {comparison}"
 
 
 def _alerts_fired(config: ClusterConfig) -> set[str]:
@@ -273,7 +216,7 @@ def run_release(release: Mapping[str, str], *arguments: object) -> str:
 
 
 if __name__ == "__main__":
-    proof = command(NAME, upgrades, count=len(RELEASES), what="Upgrade clusters of earlier releases under load.")
-    python_help = "The interpreter of the earlier releases, with their libraries."
+    proof = command(NAME, upgrades, count=2, what="Upgrade clusters of the previous release under load.")
+    python_help = "The interpreter of the previous release, with its libraries."
     proof = click.option("--python", default=sys.executable, help=python_help)(proof)
     start(click.option("--servers", default=2, show_default=True, help="The number of servers.")(proof))

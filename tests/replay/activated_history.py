@@ -59,7 +59,6 @@ def add_activated_history(driver):
 
     root, olga = Attribution("root", COMMAND), Attribution("Olga", LINK, OLGA.id, role=OPERATOR)
     imported = Attribution("sis", TOKEN, SIS.id, "import 1", role=OPERATOR)
-    change(events.DirectoryActivated())
     for each in (OLGA, SIS, NIGHTLY, ROOM_FEED):
         change(events.GrantCreated(each), root)
     change(events.LinkRedeemed(OLGA.id, secret_hash("session"), EXPIRES_US))

@@ -9,7 +9,6 @@ from projections.rooms import commands
 from projections.rooms.commands import Amendment, Change, PlacementChange, RoomPeriod
 from projections.rooms.directory import events
 from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.directory.import_answers import HEADERS_PER_FACULTY_MAX
 from projections.rooms.domain.attribution import PROXY, Attribution
 from projections.rooms.domain.catalog import OwningFaculty, Room
@@ -72,7 +71,6 @@ class BulkHistory:
         )
         meanings = tuple(("Type", value, "lab") for value in names("value {}"))
         changes = [
-            events.FormatLevelRaised(NEWEST_LEVEL),
             events.TimeZoneChosen("America/Bogota"),
             events.FacultiesAdded(tuple(map(tuple, FACULTIES))),
             *map(events.GrantCreated, (*kept, *ended, *revoked)),

@@ -2,7 +2,6 @@
 
 from projections.rooms.directory import events
 from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.format_levels import NEWEST_LEVEL, TABLES_LEVEL
 from projections.rooms.directory.grants import FEED, LINK, PERSON, TOKEN, VISITOR_ROLE, Grant, grant_id_of
 from projections.rooms.directory.import_answers import ROOM_LISTS
 from projections.rooms.domain.attribution import COMMAND, CONSOLE, OIDC, PROXY, Attribution
@@ -10,7 +9,7 @@ from projections.rooms.domain.term_rules import REQUESTER_ROLE
 from tests.property.bookings.operations import NotApplicable
 
 WEIGHTS = {
-    "raise_level": 8, "create_link": 4, "create_token": 4, "create_feed": 2, "redeem_link": 3, "revoke_grants": 1,
+    "create_link": 4, "create_token": 4, "create_feed": 2, "redeem_link": 3, "revoke_grants": 1,
     "revoke_key": 1, "add_faculties": 1, "choose_term": 1, "start_import": 2.5, "save_answers": 2.5,
     "save_mail_position": 2.5, "assign_roles": 3, "remove_person": 2, "bind_subject": 2.5, "clear_binding": 1,
     "clear_all_bindings": 0.5, "choose_time_zone": 2, "order_erasure": 3,
@@ -74,10 +73,6 @@ class RandomCommands:
 class DirectoryOperations(RandomCommands):
     """Each method named in WEIGHTS returns a `ChangeDirectory`."""
 
-    def raise_level(self):
-        level = self._pick(range(self._history.directory.format_level + 1, NEWEST_LEVEL + 1))
-        return self._command(events.FormatLevelRaised(level))
-
     def create_link(self):
         link = self._grant(LINK)
         if self._happens(0.3):  # a link that is copied from a file may be in use already
@@ -134,7 +129,7 @@ class DirectoryOperations(RandomCommands):
             answers = answers._replace(
                 titles=(self._text("Course"), self._text("Type")), lists_exams=self._happens(0.5)
             )
-            if self._history.directory.format_level >= TABLES_LEVEL and self._happens(0.6):
+            if self._happens(0.6):
                 tables = ((0, "program"), (1, "status")), ((1, "program"), (0, "group")), ((0, "code"),)
                 answers = answers._replace(tables=tables[len(meanings) :])
         return self._command(answers)

@@ -5,7 +5,6 @@ from projections.rooms.commands import Amendment, CorrectPlacements, Reserve
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import (
     ErasureOrdered,
-    FormatLevelRaised,
     GrantCreated,
     ImportAnswersSaved,
     PersonRemoved,
@@ -20,8 +19,7 @@ from tests.replay.third_level_history import OPERATOR, ROOT
 
 
 def add_fourth_level_history(driver):
-    """Raise the level, and add the events that need it."""
-    assert isinstance(driver.decide(ChangeDirectory("level 4", FormatLevelRaised(4), OPERATOR, ROOT)), Accepted)
+    """Add the events that need the level."""
     add_time_zone_history(driver)
     add_titled_answers_history(driver)
     add_assignment_history(driver)

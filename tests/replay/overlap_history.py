@@ -4,11 +4,8 @@ from collections import Counter
 from datetime import timedelta
 from random import Random
 
-from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised
-from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.domain.moment import Moment
-from tests.property.bookings.campus import OPERATOR, Campus
+from tests.property.bookings.campus import Campus
 from tests.property.bookings.histories import reporting_operations
 from tests.property.bookings.operations import NotApplicable
 from tests.replay import closure_operations, overlap_operations
@@ -35,8 +32,7 @@ class OverlapHistory:
         self._closures = closure_operations.ClosureOperations(self._random, self.campus)
         # With their own random numbers, probes leave the history as it is without them.
         self._probe_random = Random(f"probes {seed}")
-        upgrade = ChangeDirectory("upgrade", FormatLevelRaised(NEWEST_LEVEL), OPERATOR)
-        for command in (upgrade, *self._operations.first_commands()):
+        for command in self._operations.first_commands():
             answer, seq = self.campus.send(command)
             assert seq, answer
         self._occupancy = self._probed_occupancy = ExpectedOccupancy(self.campus.history)

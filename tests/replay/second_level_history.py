@@ -14,7 +14,7 @@ from projections.rooms.commands import (
     SetTermRules,
 )
 from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised, GrantCreated, ImportStarted, MailPositionSaved
+from projections.rooms.directory.events import GrantCreated, ImportStarted, MailPositionSaved
 from projections.rooms.directory.grants import LINK, TOKEN
 from projections.rooms.domain.attribution import COMMAND, PROXY, Attribution
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
@@ -42,7 +42,6 @@ def add_second_level_history(driver):
     root = Attribution("root", COMMAND)
     imported, undone = root._replace(import_id="import 2"), root._replace(undone_import_id="import 2")
     driver.set_log_time("2030-08-01 10:00")
-    do(ChangeDirectory("upgrade", FormatLevelRaised(2), OPERATOR))
     do(OpenTerm("open for moments", TERM, LABELLED.rooms[:2], OPERATOR), root)
     do(SetTermDates("dates for moments", TERM, OPERATOR, "2030-08-05", "2030-09-27"))
     book("returns", "MO 08:00-10:00", None)

@@ -4,7 +4,7 @@ from hashlib import sha256
 
 from projections.rooms.commands import Amendment, CorrectPlacements, OpenTerm, Reserve
 from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised, ImportStarted
+from projections.rooms.directory.events import ImportStarted
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.origin import KEPT, Origin
@@ -15,8 +15,7 @@ FILE_IMPORT = ImportStarted("import 6", "2029-1", (1,), "d6" * 16, sha256(b"prog
 
 
 def add_sixth_level_history(driver):
-    for change in (FormatLevelRaised(6), FILE_IMPORT):
-        assert driver.do(ChangeDirectory("sixth level", change, OPERATOR, ROOT)).status == "ACCEPTED"
+    assert driver.do(ChangeDirectory("sixth level", FILE_IMPORT, OPERATOR, ROOT)).status == "ACCEPTED"
     requirements = Requirements(20, hours=parse_meeting_times(["SA 14:00-16:00"]))
     origin = Origin.of(requirements)._replace(rooms_kept=KEPT).to_stored()
     request = Reserve(

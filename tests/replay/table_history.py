@@ -2,7 +2,7 @@
 
 from projections.rooms.commands import Reserve
 from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised, ImportAnswersSaved
+from projections.rooms.directory.events import ImportAnswersSaved
 from projections.rooms.domain.requirements import EVENTS_PROGRAM, Requirements
 from tests.replay.third_level_history import OPERATOR, ROOT
 
@@ -18,7 +18,7 @@ UNUSED_ANSWERS = ImportAnswersSaved("e5" * 16, (2,), "program,?", (), ("Ramo", "
 
 
 def add_table_history(driver):
-    for change in (FormatLevelRaised(5), SECTION_ANSWERS, ROOM_ANSWERS, UNUSED_ANSWERS):
+    for change in (SECTION_ANSWERS, ROOM_ANSWERS, UNUSED_ANSWERS):
         assert driver.do(ChangeDirectory("tables", change, OPERATOR, ROOT)).status == "ACCEPTED"
     requirements = Requirements(dates=(("2029-02-24", 1_200, 1_260),), details=(("title", "Farewell"),))
     event = Reserve("farewell", 1, "F1", 0, EVENTS_PROGRAM, "2029-1", 1, 0, fit=requirements, accept=True, by_name=True)

@@ -20,8 +20,6 @@ from tests.replay.activated_history import SECRET_HASHES
 from tests.replay.kept_logs import (
     LOGS_DIR,
     current_event_kinds,
-    event_kinds,
-    first_release_history,
     open_stored_log,
     stored_log_names,
     summarize,
@@ -84,12 +82,6 @@ def test_no_export_or_summary_has_the_hash_of_a_secret() -> None:
         assert any(secret_hash.encode() in batch.data for batch in batches)
         assert secret_hash not in shown
     assert "by Olga faculties 7 Music" in shown
-
-
-def test_first_release_features_write_only_first_release_event_kinds() -> None:
-    """During an upgrade, a backup of the first release may replicate from a primary of this version."""
-    first_release_kinds = json.loads((LOGS_DIR / "format-1.json").read_text(encoding="utf-8"))["kinds"]
-    assert set().union(*map(event_kinds, first_release_history().batches)) <= set(first_release_kinds)
 
 
 def test_stored_question_and_unfinished_mark_are_read():

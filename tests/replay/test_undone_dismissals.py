@@ -6,8 +6,7 @@ import pytest
 
 from projections.rooms.commands import Reserve
 from projections.rooms.directory.commands import SUPERSEDED, ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised, ImportStarted
-from projections.rooms.directory.format_levels import NEWEST_LEVEL
+from projections.rooms.directory.events import ImportStarted
 from projections.rooms.domain.attribution import COMMAND, Attribution
 from tests.property.bookings.campus import OPERATOR, Campus
 from tests.replay.copies import Copy
@@ -22,7 +21,6 @@ UNDO = Attribution("ana", COMMAND, undone_import_id="import", role=OPERATOR)
 def campus():
     """A running import, which has dismissed the first of two denied requests."""
     campus = Campus(date(2031, 3, 3))
-    campus.send(ChangeDirectory("upgrade", FormatLevelRaised(NEWEST_LEVEL), OPERATOR))
     campus.send(ChangeDirectory("start", ImportStarted("import", TERM, (1,)), OPERATOR))
     for name in ("first", "second"):
         campus.send(Reserve(name, 1, "F1", 1, "P", TERM, 100, 0))

@@ -18,7 +18,6 @@ from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import (
     AllBindingsCleared,
     BindingCleared,
-    FormatLevelRaised,
     ImportAnswersSaved,
     ImportStarted,
     PersonRemoved,
@@ -58,7 +57,6 @@ def add_third_level_history(driver):
         amendments = (Amendment(1, name, seats),)
         do(CorrectPlacements(f"{name} {seats}", TERM, OPERATOR, "enrollment", amendments=amendments), attribution)
 
-    do(ChangeDirectory("upgrade", FormatLevelRaised(3), OPERATOR))
     do(OpenTerm("open for positions", TERM, LABELLED.rooms[:2], OPERATOR))
     do(SetTermDates("dates for positions", TERM, OPERATOR, "2031-08-04", "2031-09-26"))
     for name, day in (("by hand", "MO"), ("by both", "TU"), ("by undo", "WE")):

@@ -6,8 +6,6 @@ from icalendar import Calendar
 from selectolax.lexbor import LexborHTMLParser
 
 from projections.rooms.commands import SetTermRules
-from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import DirectoryActivated, FormatLevelRaised
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import Requirements
@@ -21,8 +19,6 @@ class StudentCampus(SpringCampus):
 
     def __init__(self, directory, **settings):
         super().__init__()
-        for event in (DirectoryActivated(), FormatLevelRaised(4)):
-            self.do(ChangeDirectory("change", event, "web:a", None))
         self.site = PublicSite(self, directory, **settings)
         self._program_ids = {}
 

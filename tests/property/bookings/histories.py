@@ -25,9 +25,6 @@ from ops.services.bookings.correction_effects import DryRunResult, applied_effec
 from ops.services.bookings.correction_scope import InvalidCorrection
 from ops.services.bookings.new_requests import booked_times
 from projections.rooms.commands import ACCEPTED, DENIED, NOT_FREE, CorrectPlacements, Reserve, SetTermDates
-from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised
-from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.domain.ended_meetings import with_altered_past
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.term_calendar import InvalidDates
@@ -78,7 +75,6 @@ class Correction(NamedTuple):
     before: Model
     after: Model
     changed_requirements: set[str]
-    has_moment: bool
 
 
 class History:
@@ -87,8 +83,6 @@ class History:
     `log` describes the steps so far, for failure reports.
     """
 
-    UPGRADE_STEPS = (1, 1, 25)
-    """The choices for the step before which the cluster is activated."""
     DAYS_TO_BEGIN = 25
     """A history begins on one of this many days, of which the first is shortly before the terms."""
 
@@ -98,7 +92,6 @@ class History:
         self.campus = new_campus(today)
         self.model = Model(today, dict(TERMS), closed=dict.fromkeys(TERMS, frozenset()))
         self._corrections, self._weights = [], WEIGHTS
-        self._steps_until_upgrade = self.random.choice(self.UPGRADE_STEPS)
         for name, term in TERMS.items():
             breaks = tuple((str(first), str(last), "Holiday") for first, last in term.breaks)
             self.campus.send(SetTermDates(name, name, OPERATOR, str(term.first), str(term.last), breaks))
@@ -106,9 +99,6 @@ class History:
     def step(self):
         """Try one random operation. Return its kind, and whether it changed anything."""
         os.environ[NOW_VARIABLE] = str(self.model.today)
-        self._steps_until_upgrade -= 1
-        if self._steps_until_upgrade == 0:
-            self.campus.send(ChangeDirectory("upgrade", FormatLevelRaised(NEWEST_LEVEL), OPERATOR))
         while True:
             [kind] = self.random.choices(list(self._weights), list(self._weights.values()))
             if kind == "advance_clock":
@@ -152,7 +142,7 @@ class History:
 
     def _change(self, operation):
         campus, before, sent = self.campus, self.model, operation.command
-        now, has_moment = Moment(before.today, 0), campus.history.directory.format_level == NEWEST_LEVEL
+        now = Moment(before.today, 0)
         if self.random.random() < 0.2:
             preview = dry_run(campus.restored(), sent, now)
         else:  # the core of `dry_run`, which needs no copy of the state
@@ -174,11 +164,10 @@ class History:
         checks.check_report(preview.effects, before, self.model, "the preview")
         checks.check_report(effects, before, self.model, "the answer")
         checks.check_named_past(preview.effects, before, self.model, "the preview")
-        if has_moment:
-            checks.check_named_past(effects, before, self.model, "the answer")
+        checks.check_named_past(effects, before, self.model, "the answer")
         if seq and isinstance(sent, CorrectPlacements):
             amended = {effect.transaction_id for effect in effects if effect.requirements != effect.old_requirements}
-            self._corrections.append(Correction(seq, operation, before, self.model, amended, has_moment))
+            self._corrections.append(Correction(seq, operation, before, self.model, amended))
         return bool(seq)
 
     def _adopt(self, operation):

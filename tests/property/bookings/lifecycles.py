@@ -9,8 +9,6 @@ from uuid import UUID
 
 from projections.rooms import commands
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, Proposal, Reserve
-from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import DirectoryActivated
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.catalog import OwningFaculty, Room
 from projections.rooms.domain.periods import Period
@@ -122,8 +120,6 @@ class Lifecycles:
         actor, reason = self._choice([OPERATOR, f"faculty:{faculty_id}"]), self._campus.new_id()
         since = self._choice(["", *DAYS]) if self._campus.calendar(request.command.term) else ""
         by_import = self._random.random() < 0.5
-        if by_import:
-            self._activate()  # earlier releases cannot be reversed
         attribution = Attribution(import_id=self._campus.new_id()) if by_import else None
         release = commands.Release(transaction_id, faculty_id, actor, reason, since, by_import=by_import)
         _, seq = self._send(release._replace(attribution=attribution))
@@ -229,16 +225,11 @@ class Lifecycles:
 
     def _amend_after_activation(self, **values):
         request = self._pick(self._with("confirmed"))
-        self._activate()
         correction = self._campus.correction(request.command.term)
         _, seq = self._send(correction._replace(amendments=(Amendment(*request.key, **values),)))
         if seq:
             assert values.items() <= self._story(request).requirements._asdict().items()
         return seq
-
-    def _activate(self):
-        if not self._history.directory.is_active:
-            self._send(ChangeDirectory(self._new_id(), DirectoryActivated(), OPERATOR))
 
     def dismiss(self):
         request = self._pick(request for request in self._with("denied") if request.command.term in self._terms)

@@ -283,7 +283,7 @@ class Operations:
 
     def late_undo(self):
         """Undo a correction of an earlier day. Of the past, only what the correction itself changed may change."""
-        earlier = [entry for entry in self._corrections if entry.has_moment and entry.after.today < self._today]
+        earlier = [entry for entry in self._corrections if entry.after.today < self._today]
         undone = self._pick(earlier[-self._choice([1, 3, 8]) :])
         operation = self._undo(undone, Moment(self._today, 0))
         kept_days = days_between(undone.after.today, self._today - timedelta(1))

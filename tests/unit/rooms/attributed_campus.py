@@ -2,10 +2,8 @@
 
 from contextlib import contextmanager
 
-from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import DirectoryActivated
 from projections.rooms.history.store import RequestHistory
-from tests.unit.rooms.spring_campus import OPERATOR, SpringCampus
+from tests.unit.rooms.spring_campus import SpringCampus
 
 
 class AttributedCampus(SpringCampus):
@@ -13,7 +11,6 @@ class AttributedCampus(SpringCampus):
 
     def __init__(self):
         super().__init__()
-        self.do(ChangeDirectory("activate", DirectoryActivated(), OPERATOR))
 
     @contextmanager
     def acting_as(self, attribution):

@@ -10,7 +10,7 @@ from es.replication import events as kernel
 from projections.rooms.commands import Answer, Proposal, Reserve, Result
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import FormatLevelRaised
-from projections.rooms.directory.format_levels import LOWEST_WRITTEN_LEVEL, NEWEST_LEVEL
+from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.events import OPERATOR_ACTOR
 from projections.rooms.machine import RoomsMachine
 
@@ -19,6 +19,9 @@ START = kernel.EpochStarted("a", ("a", "b"), "start", silence_ms=0, promote_ms=0
 
 class Driver:
     """One state machine and its log. The test advances the log's clock, `now_us`."""
+
+    format_level = NEWEST_LEVEL
+    """Like the primary, it raises the log's level before the first command. A lower one imitates an old log."""
 
     def __init__(self, machine: RoomsMachine, now_us: int = 1_000_000) -> None:
         self.machine = machine
@@ -30,8 +33,8 @@ class Driver:
         return self.decide(command, expire_first=expire_first).answer
 
     def decide(self, command: Any, *, expire_first: bool = True) -> Decision:
-        if self.machine.inventory.directory.format_level < LOWEST_WRITTEN_LEVEL:  # as the primary does
-            self._decide(ChangeDirectory("activate", FormatLevelRaised(NEWEST_LEVEL), OPERATOR_ACTOR))
+        if self.machine.inventory.directory.format_level < self.format_level:
+            self._decide(ChangeDirectory("activate", FormatLevelRaised(self.format_level), OPERATOR_ACTOR))
         if expire_first:
             self.expire()
         return self._decide(command)

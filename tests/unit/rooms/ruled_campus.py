@@ -13,8 +13,6 @@ from projections.rooms.commands import (
     SetTermRules,
     TermChangeResult,
 )
-from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised
 from projections.rooms.domain.attribution import PROXY, Attribution
 from projections.rooms.domain.catalog import CLASSROOM, Catalog, OwningFaculty, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times
@@ -53,16 +51,12 @@ class RuledCampus(Driver):
         self._ids = count()
         self.set_log_time("2031-02-01 08:00")
         self.begin_epoch()
-        self.do(ChangeDirectory("upgrade", FormatLevelRaised(2), OPERATOR))
         self.open_term(TERM)
         assert isinstance(self.set_rules(**{"open_to": "everyone"} | rules), TermChangeResult)
         self.set_log_time(NOW)
 
     def new_id(self):
         return f"command {next(self._ids)}"
-
-    def raise_level(self, level):
-        self.do(ChangeDirectory(self.new_id(), FormatLevelRaised(level), OPERATOR))
 
     def open_term(self, term):
         self.do(OpenTerm(self.new_id(), term, ROOMS, OPERATOR))

@@ -1,9 +1,6 @@
 """`ImportIndex` follows a growing log, and agrees with a full scan of it."""
 
 from projections.rooms.commands import Release
-from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised
-from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries import import_index
@@ -16,7 +13,6 @@ from tests.unit.rooms.spring_campus import OPERATOR, SpringCampus
 def campus_with_imports():
     """Return a campus with two interleaved imports, a proposal that is accepted later, and an undo."""
     campus = SpringCampus()
-    campus.do(ChangeDirectory("level", FormatLevelRaised(NEWEST_LEVEL), OPERATOR))
     for name, import_id in ("algebra", "first"), ("botany", "second"), ("civics", "first"):
         campus.do(request(name, 1, 0, term=f"{import_id} term")._replace(attribution=Attribution(import_id=import_id)))
         campus.accept(name)

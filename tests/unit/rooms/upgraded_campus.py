@@ -1,4 +1,4 @@
-"""A `SpringCampus` whose log is at format level 2 or higher."""
+"""A `SpringCampus` whose primary has a clock."""
 
 from datetime import date, datetime
 
@@ -6,8 +6,7 @@ from projections.rooms import events
 from projections.rooms.audit.checker import check_rooms
 from projections.rooms.commands import Reinstate, Release
 from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised
-from projections.rooms.directory.format_levels import MOMENTS_LEVEL
+from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.domain.attribution import COMMAND, Attribution
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.requirements import Requirements
@@ -25,11 +24,11 @@ IMPORT = Attribution("ana", COMMAND, import_id="import")
 class UpgradedCampus(SpringCampus):
     """A campus whose primary's clock shows `now`. `algebra` has room A1 on Mondays."""
 
-    def __init__(self, activation=FormatLevelRaised(MOMENTS_LEVEL)):  # noqa: B008 - immutable
+    def __init__(self, format_level=NEWEST_LEVEL):
+        self.format_level = format_level
         self.now = datetime.fromisoformat(str(NOW))
         Driver.__init__(self, RoomsMachine(ROOMS, local_time=lambda _: self.now))
         self.begin_epoch()
-        self.change(activation)
         self.set_dates(TERM, "2027-02-22", "2027-04-09", (("2027-03-22", "2027-03-26", "Spring break"),))
         self.book("algebra", seats=15)
 

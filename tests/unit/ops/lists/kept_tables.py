@@ -3,8 +3,6 @@
 from ops.lists.answers.meanings import Answers, parse_value_option
 from ops.services.imports.list_reader import ListReader, ReadOptions
 from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised
-from projections.rooms.directory.format_levels import TABLES_LEVEL
 from tests.unit.rooms.planning.campus import TERM
 from tests.unit.rooms.planning.registrar import FACULTIES, OPERATOR, Registrar
 
@@ -12,9 +10,8 @@ from tests.unit.rooms.planning.registrar import FACULTIES, OPERATOR, Registrar
 class TableRegistrar(Registrar):
     """A registrar whose imports keep their answers. `imported` is the list that was read last."""
 
-    def __init__(self, level=TABLES_LEVEL):
-        super().__init__(has_dates=True, is_activated=True)
-        self.change(FormatLevelRaised(level))
+    def __init__(self):
+        super().__init__(has_dates=True)
 
     def change(self, change):
         assert self.driver.do(ChangeDirectory(f"change {self.seq}", change, OPERATOR)).status == "ACCEPTED"

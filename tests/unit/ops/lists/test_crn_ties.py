@@ -21,7 +21,7 @@ def send(registrar, text, header=HEADER, **options):
 
 @pytest.fixture
 def registrar():
-    return Registrar(is_activated=True)
+    return Registrar()
 
 
 @pytest.mark.parametrize("prefix", ["", "7300", "x" * 70], ids=["small", "usual", "stored as a digest"])

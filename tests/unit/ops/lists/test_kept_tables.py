@@ -7,7 +7,6 @@ import pytest
 from ops.commands.rooms.options.import_files import print_warnings
 from ops.lists.answers.meanings import Answers, ValueMeaning, parse_value_option
 from ops.lists.rooms import read_rooms
-from projections.rooms.directory.events import FormatLevelRaised
 from tests.unit.ops.lists.kept_tables import TableRegistrar, with_column
 
 PLAIN = "Course,Section,Hours\nArt,A,Mo 8-9\nLaw,A,Mo 8-9\n"
@@ -55,7 +54,6 @@ def test_status_survives_a_dash_in_columns_and_in_older_answers():
     assert len(registrar.answer(text, columns="program,group,hours,-").requests) == 1
     assert not registrar.answer(text, Status="-").answers_to_save.tables
     assert len(registrar.imported.requests) == 1
-    registrar.change(FormatLevelRaised(5))
     assert [len(registrar.answer(text).requests) for _ in range(2)] == [1, 1]
 
 
@@ -111,7 +109,6 @@ def test_list_without_a_column_of_the_name_needs_one_confirmation(registrar):
 def test_corrected_role_renames_the_bookings(level, event):
     registrar = TableRegistrar(level)
     registrar.load(NAMED)
-    registrar.change(FormatLevelRaised(5))
     if event == "second correction":
         registrar.answer(NAMED, Section="-")
     registrar.answer(NAMED, Nombre="instructor", Section="group")
@@ -157,7 +154,6 @@ def test_correction_neither_revives_a_released_row_nor_loses_an_unclear_one(regi
 def test_similar_lists_from_before_the_upgrade_keep_their_own_names(order):
     registrar, lists = TableRegistrar(level=4), ["Course,Section,Hours\nZoo,A,Tu 8-9\n", NAMED][::order]
     for level in (4, 5, 5):
-        registrar.change(FormatLevelRaised(level))
         for text in lists:
             registrar.load(text)
             assert not registrar.imported.unusable_answers

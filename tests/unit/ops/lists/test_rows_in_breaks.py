@@ -15,7 +15,7 @@ MONDAYS = ["08-31", "09-14", "09-21", "09-28"]
 
 @pytest.fixture
 def registrar():
-    registrar = Registrar(is_activated=True)
+    registrar = Registrar()
     registrar.driver.do(SetTermDates("dates", TERM, OPERATOR, "2026-08-31", "2026-12-18", BREAKS))
     return registrar
 

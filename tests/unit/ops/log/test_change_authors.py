@@ -3,9 +3,6 @@
 import pytest
 
 from projections.rooms.commands import Amendment, CorrectPlacements, PlacementChange
-from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised
-from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.domain.attribution import COMMAND, Attribution
 from tests.unit.ops.command import aulario, aulario_in_terminal, json_lines
 from tests.unit.ops.log.stored_timetable import store
@@ -26,7 +23,6 @@ def amend(**values):
 def log_with(directory, corrections, people=PEOPLE):
     """Book A1, and let each person make one correction. Return the log, the booking's event, and each one's batch."""
     campus, batches = SpringCampus(), {}
-    campus.do(ChangeDirectory("level", FormatLevelRaised(NEWEST_LEVEL), OPERATOR))
     campus.book("algebra", seats=15)
     booked_seq = campus.batches[-1].last_seq
     for number, (person, fields) in enumerate(zip(people, corrections, strict=False), 1):

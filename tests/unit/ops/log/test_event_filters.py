@@ -18,8 +18,7 @@ from ops.log.event_selection import EventSelection
 from ops.text.events import build_event_row
 from ops.text.translations import LANGUAGES, get_translations
 from projections.rooms import events
-from projections.rooms.directory.events import FormatLevelRaised, ImportAnswersSaved
-from projections.rooms.directory.format_levels import NEWEST_LEVEL
+from projections.rooms.directory.events import ImportAnswersSaved
 from projections.rooms.domain.attribution import COMMAND, Attribution
 from projections.rooms.event_encoding import attribution_of, with_attribution
 from projections.rooms.history.store import RequestHistory
@@ -133,7 +132,6 @@ def test_people_are_listed_with_the_roles_that_they_had_at_an_event(log):
 
 def test_rows_give_the_duration_of_a_failover_and_the_answers_of_an_import(tmp_path):
     office = Office()
-    office.change(FormatLevelRaised(NEWEST_LEVEL))
     office.begin_epoch(kernel.EpochStarted("b", ("b",), "failover", silence_ms=600, promote_ms=25))
     meanings = ("Type", "Workshop", "lab"), ("Type", "Online", "skip"), ("Room", "TBA", "text:A1")
     office.change(ImportAnswersSaved("header", (1,), "program,-", meanings))
@@ -149,7 +147,6 @@ def test_rows_give_the_duration_of_a_failover_and_the_answers_of_an_import(tmp_p
 
 def test_unknown_meaning_is_shown_as_it_was_sent(tmp_path):
     office = Office()
-    office.change(FormatLevelRaised(NEWEST_LEVEL))
     office.change(ImportAnswersSaved("header", (1,), "", (("Type", "Workshop", "studio"),)))
     rows = export(store(tmp_path / "log", office.batches), "--readable", "-o", "json")
     assert rows[-1]["what"].endswith("Type: Workshop (studio)")

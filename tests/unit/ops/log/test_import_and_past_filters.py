@@ -7,8 +7,7 @@ import pytest
 
 from projections.rooms.commands import Amendment, Release
 from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised, ImportStarted
-from projections.rooms.directory.format_levels import NEWEST_LEVEL
+from projections.rooms.directory.events import ImportStarted
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.requirements import Requirements
 from tests.unit.ops.command import aulario
@@ -25,7 +24,6 @@ pytestmark = pytest.mark.slow
 def site(tmp_path):
     """Return a site with its `log`, whose `steps` has the name of the step that ended with each event."""
     campus, first, second = SpringCampus(), Attribution(import_id="first"), Attribution(import_id="second")
-    campus.do(ChangeDirectory("level", FormatLevelRaised(NEWEST_LEVEL), OPERATOR))
     reserve = partial(campus.reserve, classrooms=1, labs=0, term=TERM, attribution=first)
     amendments = Amendment(1, "algebra", seats=9), Amendment(1, "late", name="Choir")
 

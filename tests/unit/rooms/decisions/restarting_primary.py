@@ -5,7 +5,8 @@ import msgpack
 from es.machine import Accepted
 from projections.rooms.commands import Change, Correct, OpenTerm, Release, Reserve
 from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import DirectoryActivated, FormatLevelRaised
+from projections.rooms.directory.events import FormatLevelRaised
+from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.machine import RoomsMachine
 
@@ -16,10 +17,9 @@ ROOMS = tuple(Room(name, "classroom", "annex", 50) for name in "ABCD")
 class Primary:
     """A machine with two bookings. It restarts from a snapshot after every command."""
 
-    def __init__(self, level=3):
+    def __init__(self):
         self.machine, self.seq = RoomsMachine(Catalog.of(ROOMS)), 0
-        self.apply(ChangeDirectory("activate", DirectoryActivated(), OPERATOR))
-        self.apply(ChangeDirectory("upgrade", FormatLevelRaised(level), OPERATOR))
+        self.apply(ChangeDirectory("upgrade", FormatLevelRaised(NEWEST_LEVEL), OPERATOR))
         self.apply(OpenTerm("open", TERM, ROOMS, OPERATOR))
         for name, room in (("algebra", "A"), ("biology", "B")):
             self.apply(Reserve(name, 1, "F1", 1, "P1", TERM, 1, 0, planned=room, accept=True))

@@ -33,7 +33,6 @@ class YearCampus(RuledCampus):
     def __init__(self):
         super().__init__()
         self._history = RequestHistory()
-        self.raise_level(6)
         self.add_term("draft", "2031-09-01", "2031-12-12", open_to="operators")
         self.add_term(YEAR, "2031-02-24", "2032-02-22", open_to="everyone", notice_hours=0, pending_max=1_000)
 

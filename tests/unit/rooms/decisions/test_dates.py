@@ -17,9 +17,6 @@ from projections.rooms.commands import (
     TermChangeResult,
 )
 from projections.rooms.decisions import replacement_rooms
-from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised
-from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.domain.catalog import OwningFaculty, Room
 from projections.rooms.domain.limits import Quotas
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
@@ -384,7 +381,6 @@ def test_utilization_is_prorated_over_the_dates():
 
 def test_conditional_correction_takes_plain_tuples():
     campus = FallCampus(40, 40)
-    campus.do(ChangeDirectory("level", FormatLevelRaised(POSITIONS_LEVEL), ANA))
     campus.book("Algebra", *MO_WE)
     campus.correct(changes=((1, "Algebra", "A-1", "A-2"),), read_seq=campus.history.seq)
     campus.correct(amendments=((1, "Algebra", 20),), read_seq=campus.history.seq)

@@ -25,7 +25,6 @@ def book_event(campus, transaction_id, title, room="A1"):
 def test_program_is_shared_only_from_its_format_level():
     campus, booking = RuledCampus(), NewBooking(id="a", faculty=1, program="Talk", is_event=True)
     for level, expected in ((TABLES_LEVEL - 1, "Talk"), (TABLES_LEVEL, EVENTS_PROGRAM)):
-        campus.raise_level(level)
         plan = plan_booking(lambda: campus.history, None, Actor.with_key(principals.program(1)), booking)
         assert plan.command.program == expected
 

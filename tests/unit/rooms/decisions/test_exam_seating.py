@@ -10,8 +10,6 @@ from ops.services.bookings.correction_effects import DryRunResult, require_previ
 from ops.text.requests import result_reason_in_words
 from projections.rooms.audit.checker import check_rooms
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, PlacementChange, Result, SetTermDates
-from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised
 from projections.rooms.domain.catalog import Catalog, OwningFaculty, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
@@ -34,7 +32,6 @@ class ExamTerm:
         self.rooms = [*(Room(name, "classroom", name[0], int(name[1:])) for name in names.split()), *rooms]
         self.driver, self._history = Driver(RoomsMachine(Catalog.in_given_order(self.rooms))), RequestHistory()
         self.driver.begin_epoch()
-        self.driver.do(ChangeDirectory("level", FormatLevelRaised(level), OPERATOR))
         self.driver.do(SetTermDates("dates", "T", OPERATOR, str(MONDAYS[0]), str(MONDAYS[-1])))
 
     @property
@@ -115,7 +112,6 @@ def test_level_5_refuses_spread_requests_and_additional_rooms():
     assert (
         term.correct(changes=(PlacementChange(1, "exam", "", "A150"),), read_seq=term.history.seq).code == "OVERTAKEN"
     )
-    term.driver.do(ChangeDirectory("finish", FormatLevelRaised(6), OPERATOR))
     term.close("A300")
     assert (term.room_names(), check_rooms(term.driver.batches)) == ("A160 A150 A140", [])
 

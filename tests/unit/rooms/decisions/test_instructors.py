@@ -7,7 +7,7 @@ import pytest
 from ops.services.bookings.booking_editor import BookingEditor
 from projections.rooms.audit.checker import check_rooms
 from projections.rooms.commands import Amendment, Change, Release, SetTermRules
-from projections.rooms.directory.events import FormatLevelRaised, GrantCreated, RolesAssigned
+from projections.rooms.directory.events import GrantCreated, RolesAssigned
 from projections.rooms.directory.grants import FEED, PERSON
 from projections.rooms.domain.instructor_accounts import InvalidAccounts, parse_accounts
 from projections.rooms.domain.meeting_times import parse_meeting_times
@@ -42,7 +42,7 @@ OTHER_CHANGES = {
 
 @pytest.fixture
 def campus():
-    campus = Campus(level=3)
+    campus = Campus()
     campus.book_course(accounts=(EVA,))
     campus.book_course("Physics", "MO 10:00-12:00", accounts=(TOM,))
     return campus
@@ -182,7 +182,6 @@ def test_other_texts_are_not_accounts(text):
 
 
 def test_instructor_cannot_cancel_a_colleagues_meeting_and_the_audit_would_report_it(campus, monkeypatch):
-    campus.change(FormatLevelRaised(4))
     substitute = Amendment(1, "Calculus", accounts=(TOM,), assignments=())
     campus.correct(amendments=(substitute,), first="2026-10-12", last="2026-10-12")
     campus.run(amend(cancels=True, first="2026-10-19", last="2026-10-19")._replace(transaction_id="own"))
@@ -194,7 +193,6 @@ def test_instructor_cannot_cancel_a_colleagues_meeting_and_the_audit_would_repor
 
 
 def test_substitute_takes_a_meeting_that_moves_in_the_same_amendment(campus):
-    campus.change(FormatLevelRaised(4))
     move = Amendment(1, "Calculus", dates=(("2026-10-13", 480, 600),), accounts=(TOM,), assignments=())
     campus.correct(amendments=(move,), first="2026-10-12", last="2026-10-12")
     meetings = personal_meetings(RequestHistory.of(campus.batches), TOM)

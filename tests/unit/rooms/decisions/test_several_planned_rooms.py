@@ -3,8 +3,6 @@
 import pytest
 
 from projections.rooms.commands import Amendment, Change, CorrectPlacements
-from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
@@ -25,8 +23,6 @@ EXAM = Requirements(needs=("desks",), hours=parse_meeting_times(["MO 08:00-10:00
 def driver(request):
     driver = Driver(RoomsMachine(Catalog.in_given_order(ROOMS)))
     driver.begin_epoch()
-    if request.param:
-        driver.do(ChangeDirectory("level", FormatLevelRaised(request.param), "operator:ana"))
     return driver
 
 

@@ -137,7 +137,6 @@ def test_id_is_not_reusable_for_days_outside_the_first_request(campus):
 
 
 def test_coordinator_books_around_a_date_although_the_past_is_locked(campus):
-    campus.raise_level(6)
     campus.set_rules(lock_past=True)
     campus.set_log_time("2031-03-12 09:30")
     assert campus.do(request((TALK, ""), attribution=COORDINATOR)).status == "ACCEPTED"

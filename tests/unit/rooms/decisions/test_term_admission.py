@@ -4,7 +4,7 @@ import pytest
 
 from projections.rooms.commands import CloseTerm, OpenTerm, Proposal, SetTermDates, SetTermRules
 from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import CurrentTermChosen, FormatLevelRaised
+from projections.rooms.directory.events import CurrentTermChosen
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver
@@ -14,9 +14,7 @@ OPERATOR = "operator:ana"
 
 
 def cluster(catalog=None, **settings):
-    driver = Driver(RoomsMachine(catalog or default_catalog(), **settings))
-    driver.do(ChangeDirectory("level", FormatLevelRaised(3), OPERATOR))
-    return driver
+    return Driver(RoomsMachine(catalog or default_catalog(), **settings))
 
 
 def import_rooms(driver, term):

@@ -13,7 +13,7 @@ from projections.rooms.commands import (
     TermChangeResult,
 )
 from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import CurrentTermChosen, DirectoryActivated
+from projections.rooms.directory.events import CurrentTermChosen
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.moment import Moment
@@ -61,7 +61,6 @@ def test_rules_refuse_an_unknown_room(campus):
 
 def test_rules_need_the_second_level_and_open_their_term():
     driver, command = Driver(RoomsMachine(Catalog.of(ROOMS))), SetTermRules("rules", "new", OPERATOR)
-    driver.do(ChangeDirectory("upgrade", DirectoryActivated(), OPERATOR))
     assert driver.do(command).code == "NOT_ACTIVATED"
     campus = RuledCampus()
     campus.do(command)

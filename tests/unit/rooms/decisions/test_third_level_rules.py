@@ -32,7 +32,6 @@ ONLY_TODAY = {"first": TODAY, "last": TODAY}
 def new_campus(level=3):
     campus = RuledCampus(lock_past=True, without_approval=("S1",))
     campus.do(SetTermDates("holiday", TERM, OPERATOR, pauses=(("2031-03-20", "2031-03-20", "Founders Day"),)))
-    campus.raise_level(level)
     return campus
 
 

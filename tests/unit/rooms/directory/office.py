@@ -5,7 +5,8 @@ from hashlib import sha256
 from projections.rooms import events
 from projections.rooms.audit.checker import check_rooms
 from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import DirectoryActivated, GrantCreated, LinkRedeemed
+from projections.rooms.directory.events import GrantCreated, LinkRedeemed
+from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.directory.grants import LINK, Grant, grant_id_of
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.catalog import default_catalog
@@ -32,11 +33,10 @@ def holder_of(granted, role="", **fields):
 
 
 class Office(Driver):
-    def __init__(self, is_active=True, **settings):
+    def __init__(self, format_level=NEWEST_LEVEL, **settings):
+        self.format_level = format_level
         super().__init__(RoomsMachine(default_catalog(), **settings))
         self.begin_epoch()
-        if is_active:
-            self.change(DirectoryActivated())
 
     @property
     def directory(self):

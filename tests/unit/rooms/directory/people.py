@@ -3,7 +3,6 @@
 from projections.rooms.directory.events import (
     AllBindingsCleared,
     BindingCleared,
-    FormatLevelRaised,
     PersonRemoved,
     RolesAssigned,
     SubjectBound,
@@ -18,6 +17,6 @@ PEOPLE_CHANGES = (COORDINATOR, BOUND, BindingCleared(ANA), REBOUND, AllBindingsC
 
 def office_after(*changes):
     office = Office()
-    for change in (FormatLevelRaised(3), *changes):
+    for change in changes:
         assert office.change(change) == "ACCEPTED"
     return office

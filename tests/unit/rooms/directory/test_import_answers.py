@@ -1,29 +1,24 @@
 """The answers that imports keep in the directory."""
 
-from projections.rooms.directory.events import FormatLevelRaised, ImportAnswersSaved
+from projections.rooms.directory.events import ImportAnswersSaved
 from projections.rooms.directory.import_answers import HEADERS_PER_FACULTY_MAX, ROOM_LISTS
 from tests.unit.rooms.directory.office import grant, holder_of
 from tests.unit.rooms.directory.sample_changes import ANSWERS
 
 
 def test_answers_need_level_3_and_are_logged_once(office):
-    office.change(FormatLevelRaised(2))
     assert office.change(ANSWERS) == "NOT_ACTIVATED"
-    office.change(FormatLevelRaised(3))
     assert office.change(ANSWERS) == office.change(ANSWERS) == "ACCEPTED"
     assert len(office.events("ImportAnswersSaved")) == 1
 
 
 def test_titles_need_level_4(office):
     titled = ANSWERS._replace(titles=("Course", "Type"))
-    office.change(FormatLevelRaised(3))
     assert office.change(titled) == "NOT_ACTIVATED"
-    office.change(FormatLevelRaised(4))
     assert (office.change(titled), office.directory.import_answers) == ("ACCEPTED", [titled])
 
 
 def test_coordinator_drops_only_the_answers_of_their_faculty(office):
-    office.change(FormatLevelRaised(3))
     office.change(ANSWERS)
     coordinator = holder_of(office.add(grant("ana", "program:1/*")))
     assert office.change(ImportAnswersSaved("header", (1, 2)), coordinator) == "FORBIDDEN"
@@ -32,7 +27,6 @@ def test_coordinator_drops_only_the_answers_of_their_faculty(office):
 
 
 def test_faculty_with_too_many_headers_loses_only_its_oldest(office):
-    office.change(FormatLevelRaised(3))
     office.change(ANSWERS)
     for number in range(HEADERS_PER_FACULTY_MAX):
         office.change(ANSWERS._replace(header=str(number), faculty_ids=(1,)))
@@ -44,16 +38,13 @@ TABLE = ImportAnswersSaved("table", (1,), titles=("Course",), tables=(((0, "prog
 
 
 def test_tables_need_level_5_and_displace_no_answers(office):
-    office.change(FormatLevelRaised(4))
     office.change(ANSWERS)
     assert office.change(TABLE) == "NOT_ACTIVATED"
-    office.change(FormatLevelRaised(5))
     for number in range(HEADERS_PER_FACULTY_MAX + 1):
         office.change(TABLE._replace(header=str(number)))
     assert office.directory.import_answers[HEADERS_PER_FACULTY_MAX:] == [ANSWERS]
 
 
 def test_coordinator_cannot_answer_for_room_lists(office):
-    office.change(FormatLevelRaised(5))
     coordinator = holder_of(office.add(grant("ana", "program:1/*")))
     assert office.change(TABLE._replace(faculty_ids=(ROOM_LISTS,)), coordinator) == "FORBIDDEN"

@@ -4,7 +4,6 @@ import pytest
 
 from projections.rooms import events
 from projections.rooms.audit.checker import check_rooms
-from projections.rooms.directory.events import FormatLevelRaised
 from projections.rooms.domain.moment import Moment, log_time_in
 from projections.rooms.event_encoding import event_of, with_moment
 from tests.unit.rooms.directory.office import Office
@@ -15,7 +14,6 @@ NEXT_RANGE = STARTED._replace(first_seq=21, last_seq=30)
 
 def office_at(position):
     office = Office()
-    office.change(FormatLevelRaised(2))
     assert office.change(position) == "ACCEPTED"
     return office
 

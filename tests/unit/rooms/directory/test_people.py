@@ -11,7 +11,6 @@ from projections.rooms.directory.events import (
     AllBindingsCleared,
     BindingCleared,
     FacultiesAdded,
-    FormatLevelRaised,
     GrantCreated,
     GrantsRevoked,
     ImportStarted,
@@ -32,7 +31,6 @@ SIGNS = grant("signs", "faculty:1", kind=TOKEN, creator=EVA)
 
 @pytest.fixture
 def office(office):
-    office.change(FormatLevelRaised(3))
     return office
 
 
@@ -44,7 +42,6 @@ def test_only_a_full_ascii_address_is_an_account():
 
 def test_people_need_the_third_format_level():
     office = Office()
-    office.change(FormatLevelRaised(2))
     assert {office.change(change) for change in PEOPLE_CHANGES} == {"NOT_ACTIVATED"}
     assert office.book("t", attribution=Attribution(ANA, OIDC, role="faculty:1")) == "NOT_ACTIVATED"
 
@@ -129,7 +126,6 @@ def test_another_subject_is_refused_until_the_binding_is_cleared(office, clearin
 @pytest.fixture
 def campus():
     campus = RuledCampus()
-    campus.do(ChangeDirectory("upgrade", FormatLevelRaised(3), OPERATOR))
     yield campus
     campus.assert_consistent()
 

@@ -3,7 +3,7 @@
 import pytest
 
 from projections.rooms.decisions.request_resolution import ASSIGNED_IDS
-from projections.rooms.directory.events import CurrentTermChosen, DirectoryActivated
+from projections.rooms.directory.events import CurrentTermChosen
 from projections.rooms.domain.limits import Quotas
 from tests.unit.rooms.directory.office import TERM, Office
 from tests.unit.rooms.driver import request
@@ -143,7 +143,6 @@ def test_ids_from_before_the_activation_never_change():
     office = Office(is_active=False)
     office.book("lost registry", program_id=900)
     office.book("original registry", program_id=4)
-    office.change(DirectoryActivated())
     assert office.book("lost registry", **BY_NAME) == "ACCEPTED"
     office.book("faculty", program_id=900)
     office.book("web", **BY_NAME)

@@ -14,7 +14,7 @@ from ops.config.time_zone import set_display_zone, set_logged_zone
 from ops.log.local_log import empty_history
 from projections.rooms.commands import SetTermDates
 from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised, TimeZoneChosen
+from projections.rooms.directory.events import TimeZoneChosen
 from projections.rooms.history.store import RequestHistory
 from tests.unit.rooms.driver import Driver
 from tests.unit.rooms.histories import LABELLED
@@ -28,7 +28,6 @@ def driver(tmp_path, monkeypatch):
     monkeypatch.delenv("AULARIO_NOW", raising=False)
     driver = Driver(create_machine(load(None, {}, {"time_zone": "America/Bogota"}, root=tmp_path), LABELLED))
     driver.set_log_time("2031-03-10 02:00")
-    change(driver, FormatLevelRaised(3))
     return driver
 
 
@@ -38,7 +37,6 @@ def change(driver, record):
 
 def test_zone_needs_level_4_and_is_logged_once(driver):
     assert change(driver, TimeZoneChosen("Asia/Tokyo")).code == "NOT_ACTIVATED"
-    change(driver, FormatLevelRaised(4))
     assert driver.events("TimeZoneChosen") == []
     for _ in range(2):
         assert change(driver, TimeZoneChosen("Asia/Tokyo")).status == "ACCEPTED"
@@ -46,7 +44,6 @@ def test_zone_needs_level_4_and_is_logged_once(driver):
 
 
 def test_logged_zone_gives_the_primary_its_date(driver):
-    change(driver, FormatLevelRaised(4))
     change(driver, TimeZoneChosen("Asia/Tokyo"))
     restored = pickle.loads(pickle.dumps(driver.machine)).fresh()
     assert restored.settings.today(driver.now_us) == date(2031, 3, 9)
@@ -57,7 +54,6 @@ def test_logged_zone_gives_the_primary_its_date(driver):
 
 
 def test_past_events_keep_their_moments_on_any_machine(driver):
-    change(driver, FormatLevelRaised(4))
     expected = {}
     for zone, moment in ((None, "09 21:00"), ("Asia/Tokyo", "10 11:00"), ("Europe/Madrid", "10 03:00")):
         if zone:

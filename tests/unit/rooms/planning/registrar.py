@@ -36,8 +36,6 @@ from projections.rooms.commands import (
     SetTermDates,
     TermChangeResult,
 )
-from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import DirectoryActivated, FormatLevelRaised
 from projections.rooms.domain.meeting_times import format_hours_compactly, parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
@@ -98,11 +96,9 @@ class Registrar:
     `report` has the results of the latest preview, and `now` is the time that events record.
     """
 
-    def __init__(self, *, has_dates=False, is_activated=False, rooms=ROOMS):
+    def __init__(self, *, has_dates=False, rooms=ROOMS):
         self.now, self._history = datetime(2026, 8, 1), RequestHistory()  # noqa: DTZ001 - local time
         self.driver, self.programs, self.import_id = campus(lambda _: self.now, rooms), {}, ""
-        if is_activated:
-            self.driver.do(ChangeDirectory("activate", DirectoryActivated(), OPERATOR))
         if has_dates:
             exams = ("2026-12-14", "2026-12-18", "Exams")
             self.driver.do(SetTermDates("dates", TERM, OPERATOR, "2026-08-31", "2026-12-18", (exams,)))
@@ -275,11 +271,5 @@ class Registrar:
         return len(self.driver.events(event))
 
 
-def open_registrar(level=4):
-    registrar = Registrar(has_dates=True, is_activated=True)
-    raise_level(registrar, level)
-    return registrar
-
-
-def raise_level(registrar, level):
-    registrar.driver.do(ChangeDirectory(f"level {level}", FormatLevelRaised(level), OPERATOR))
+def open_registrar():
+    return Registrar(has_dates=True)

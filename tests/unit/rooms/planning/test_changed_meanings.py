@@ -40,7 +40,7 @@ def booked(registrar):
 
 
 def assert_same_as_first_import(text, *steps, **options):
-    registrar, fresh = (Registrar(has_dates=True, is_activated=True) for _ in range(2))
+    registrar, fresh = (Registrar(has_dates=True) for _ in range(2))
     for values in steps:
         send(registrar, text, values, **options)
     send(fresh, text, steps[-1], **options)
@@ -98,7 +98,7 @@ def test_booking_from_an_early_release_follows_its_meanings(values):
 
 @pytest.mark.parametrize("values", [MEANINGS[1], MEANINGS[2], MEANINGS[4], ("Type:P=skip",)])
 def test_undo_restores_the_bookings_before_a_meaning(values):
-    registrar, text = Registrar(has_dates=True, is_activated=True), LISTS["one row"]
+    registrar, text = Registrar(has_dates=True), LISTS["one row"]
     send(registrar, text, ())
     before = booked(registrar)
     send(registrar, text, values, releases_missing=True)
@@ -140,7 +140,7 @@ def without_types(text):
 @pytest.mark.parametrize("name", LISTS)
 @pytest.mark.parametrize("values", MEANINGS[1:4], ids=" ".join)
 def test_list_without_the_column_keeps_what_its_meanings_gave(name, values):
-    registrar = Registrar(has_dates=True, is_activated=True)
+    registrar = Registrar(has_dates=True)
     send(registrar, LISTS[name], values)
     before = booked(registrar)
     assert not send(registrar, without_types(LISTS[name]), None, releases_missing=True).rows_to_send
@@ -150,7 +150,7 @@ def test_list_without_the_column_keeps_what_its_meanings_gave(name, values):
 @pytest.mark.parametrize("name", ["one row", "two rows"])
 @pytest.mark.parametrize("values", MEANINGS[1:4], ids=" ".join)
 def test_list_without_the_column_moves_a_meeting_and_its_meaning_can_still_be_withdrawn(name, values):
-    registrar, fresh, plain = (Registrar(has_dates=True, is_activated=True) for _ in range(3))
+    registrar, fresh, plain = (Registrar(has_dates=True) for _ in range(3))
     moved = LISTS[name].replace("Tu 8-9", "We 10-11")
     send(registrar, LISTS[name], values)
     send(registrar, without_types(moved), None)

@@ -11,7 +11,7 @@ from tests.unit.rooms.planning.registrar import TEXTS, Registrar
 
 
 def test_undo_names_the_booking_that_a_denied_row_got_by_hand():
-    registrar = Registrar(has_dates=True, is_activated=True)
+    registrar = Registrar(has_dates=True)
     registrar.send("Art,A,80,Mo 8-10,\nLaw,A,80,Mo 8-10,\n")
     [denied] = [row for row in registrar.report.rows if not row.rooms]
     registrar.place_by_hand(denied.transaction_id, hours=parse_meeting_times(["TU 08:00-10:00"]))

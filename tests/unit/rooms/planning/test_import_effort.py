@@ -19,7 +19,7 @@ HEADER = "Course,Section,Students,Hours,Room\n"
 
 @pytest.mark.parametrize("move", [False, True])
 def test_row_that_keeps_its_room_is_decided_once(move):
-    registrar = Registrar(is_activated=True)
+    registrar = Registrar()
     rows = "Art,A,20,Mo 8-10,plain\nBio,A,20,Tu 8-10,large\nLaw,A,80,Tu 8-10,\n"
     with patch.object(DryRun, "reserve", autospec=True, side_effect=DryRun.reserve) as reserve:
         preview = registrar.preview(rows, HEADER, keeps_rooms=True, move=move)
@@ -30,7 +30,7 @@ def test_row_that_keeps_its_room_is_decided_once(move):
 
 @pytest.mark.parametrize(("day", "ended_count"), [(1, 0), (30, 0), (31, 1)])
 def test_undo_searches_for_ended_meetings_only_once_the_term_has_begun(day, ended_count):
-    registrar = Registrar(has_dates=True, is_activated=True)  # the term begins on Monday, 31 August
+    registrar = Registrar(has_dates=True)  # the term begins on Monday, 31 August
     registrar.send("Art,A,20,Mo 8-10,\n")
     now = Moment(date(2026, 8, day), 10 * 60)
     with patch.object(import_changes, "effect_between", wraps=import_changes.effect_between) as compare:

@@ -6,8 +6,6 @@ import pytest
 
 from ops.text.import_plans import first_day_in_words
 from projections.rooms.commands import CorrectPlacements, Reserve, SetTermRules
-from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import WHOLE_TERM
 from tests.unit.rooms.planning.campus import TERM
@@ -27,7 +25,6 @@ Chemistry,1,20,We 8-10,2026-09-02,2026-09-30
 def registrar():
     registrar = Registrar(has_dates=True)
     registrar.now = datetime.fromisoformat(f"{TODAY} 09:00")
-    registrar.driver.do(ChangeDirectory("upgrade", FormatLevelRaised(2), OPERATOR))
     registrar.driver.do(SetTermRules("rules", TERM, OPERATOR, "everyone", lock_past=True))
     return registrar
 
@@ -60,7 +57,6 @@ def test_an_import_ignores_a_requester_s_booking(registrar):
 
 
 def test_a_coordinator_s_import_keeps_the_meetings_that_have_begun(registrar):
-    registrar.driver.do(ChangeDirectory("level 3", FormatLevelRaised(3), OPERATOR))
     old_rows = "Ended,1,20,We 7-8,,\nRunning,1,20,We 8-12,,\nLater,1,20,We 10-11,,\n"
     registrar.send(old_rows, HEADER, since=TODAY, by_faculty=True)
     new_rows = old_rows.replace("We", "Fr")

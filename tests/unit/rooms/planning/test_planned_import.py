@@ -6,7 +6,7 @@ from nodes.rooms.wire import result_message
 from ops.commands.rooms.imports.import_output import print_room_plan
 from ops.lists.request_import import RequestImport
 from ops.services.imports.import_results import ImportReport
-from ops.services.imports.preview_mismatches import PreviewMismatch, find_mismatch_cause, options_for_remaining_rows
+from ops.services.imports.preview_mismatches import PreviewMismatch, find_mismatch_cause
 from ops.text.translations import get_translations
 from projections.rooms.commands import CloseTerm, Correct, Release, Result
 from projections.rooms.domain.requirements import Requirements
@@ -125,26 +125,18 @@ def test_assigned_count_excludes_released_rooms_and_refused_requests(capsys):
 
 
 def test_log_explains_why_a_result_differs_from_the_preview():
-    def cause_after(interfere, *, is_plan_sent=True):
+    def cause_after(interfere):
         driver = campus()
         row = preview_of(driver, [section(2, 20), section(3, 20, "pc")]).rows[0]
         interfere(driver)
-        result = send(driver, row.wish, row.planned if is_plan_sent else None)
+        result = send(driver, row.wish, row.planned)
         assert result.classrooms != row.result.classrooms
-        mismatch = PreviewMismatch(row.wish, row.result, result_message(result, None), row.planned)
+        mismatch = PreviewMismatch(row.wish, row.result, result_message(result, None))
         return find_mismatch_cause(RequestHistory.of(driver.batches), mismatch)
 
     taken_cause = cause_after(lambda driver: send(driver, section(9, 35)))
     closed_cause = cause_after(lambda driver: driver.do(Correct("c", TERM, "operator:ana", "leak", closes=("plain",))))
-    ignored_cause = cause_after(lambda _: None, is_plan_sent=False)
     assert (taken_cause, closed_cause) == (("taken", "plain", "Course 9"), ("closed", "plain", ""))
-    assert ignored_cause == ("ignored", "plain", "")
-    assert [
-        options_for_remaining_rows(ImportOptions(), [cause]).in_order for cause in (taken_cause, ignored_cause)
-    ] == [
-        False,
-        True,
-    ]
 
 
 def test_explaining_a_difference_reads_only_the_bookings_of_the_previewed_room(monkeypatch):

@@ -20,7 +20,7 @@ TODAY, AFTER_TERM = "2026-10-05", "2026-12-21"
 
 @pytest.fixture
 def registrar():
-    return Registrar(has_dates=True, is_activated=True)
+    return Registrar(has_dates=True)
 
 
 def meetings(registrar):
@@ -37,7 +37,6 @@ def add_exceptions(registrar):
         registrar.correct("by hand", amendments=(amendment._replace(**values),), first=day, last=day)
 
 
-@pytest.mark.parametrize("is_activated", [True, False])
 @pytest.mark.parametrize(
     ("old", "new"),
     [
@@ -48,8 +47,8 @@ def add_exceptions(registrar):
         (",Calculo,01,20,Mo 8-10,", ",Cálculo,01,20,Mo 8-10,"),
     ],
 )
-def test_renamed_row_keeps_its_meetings_and_exceptions(old, new, is_activated):
-    registrar = Registrar(has_dates=True, is_activated=is_activated)
+def test_renamed_row_keeps_its_meetings_and_exceptions(old, new):
+    registrar = Registrar(has_dates=True)
     registrar.send(old, IDS)
     add_exceptions(registrar)
     before = meetings(registrar)
@@ -57,7 +56,7 @@ def test_renamed_row_keeps_its_meetings_and_exceptions(old, new, is_activated):
         registrar.send(row, IDS, since=TODAY, **ASKING)
         assert (registrar.kinds(), meetings(registrar)) == ([kind], before)
         assert " ".join(row.split(",")[1:3]) in registrar.names()
-    assert registrar.count("Reserved") == (1 if is_activated else 3)
+    assert registrar.count("Reserved") == 1
 
 
 @pytest.mark.parametrize(
@@ -160,10 +159,9 @@ def test_result_names_the_meetings_that_change(registrar):
     assert "November 9" in text and "16" in text
 
 
-@pytest.mark.parametrize("is_activated", [True, False])
 @pytest.mark.parametrize("row", ["Art,A,20,Mo 8-10,pc,1", "Art,A,20,Mo 8-10,,2"])
-def test_new_features_or_more_rooms_keep_the_exceptions(row, is_activated):
-    registrar = Registrar(has_dates=True, is_activated=is_activated)
+def test_new_features_or_more_rooms_keep_the_exceptions(row):
+    registrar = Registrar(has_dates=True)
     registrar.send("Art,A,35,Mo 8-10,,1", LABS)
     add_exceptions(registrar)
     before = meetings(registrar)

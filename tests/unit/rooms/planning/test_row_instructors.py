@@ -9,7 +9,7 @@ from projections.rooms.commands import Amendment, CorrectPlacements
 from projections.rooms.queries.notices import find_notices
 from tests.unit.rooms.personal_meetings import personal_meetings
 from tests.unit.rooms.planning.campus import TERM
-from tests.unit.rooms.planning.registrar import ANA, BO, CY, OPERATOR, open_registrar, raise_level
+from tests.unit.rooms.planning.registrar import ANA, BO, CY, OPERATOR, open_registrar
 
 HEADER, TODAY = "Course,Section,Students,Hours,accounts\n", "2026-09-21"
 DI, NAMED = "di@example.edu", "Course,Hours,Classrooms,Instructor,accounts\n"
@@ -67,7 +67,6 @@ def test_each_account_gets_the_meetings_of_its_row(columns, first_row, second_ro
 def test_booking_of_the_previous_level_is_divided_when_its_list_is_sent_again():
     registrar = open_registrar(level=3)
     registrar.send(SHARED, HEADER)
-    raise_level(registrar, 4)
     assert weeks(registrar, BO) == {"Mon": span(1, 15), "Thu": span(1, 15)}
     send_in_week_four(registrar, SHARED, replaces=None)
     assert weeks(registrar, BO) == {"Mon": span(1, 3), "Thu": span(1, 15)}

@@ -5,9 +5,6 @@ from datetime import datetime
 import pytest
 
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, TermChangeResult
-from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised
-from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.moment import Moment
 from projections.rooms.queries.undo import MeetingsEnded, inverse_of
@@ -17,9 +14,7 @@ from tests.unit.rooms.planning.registrar import OPERATOR, Registrar
 
 @pytest.fixture
 def registrar():
-    registrar = Registrar(has_dates=True)
-    registrar.driver.do(ChangeDirectory("upgrade", FormatLevelRaised(NEWEST_LEVEL), OPERATOR))
-    return registrar
+    return Registrar(has_dates=True)
 
 
 def correct(registrar, day, **fields):

@@ -6,7 +6,7 @@ from ops.text.translations import get_translations
 from ops.text.why_not import explain_why_not
 from projections.rooms.commands import Change, Correct, CorrectPlacements, Release, SetTermDates
 from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import DirectoryActivated, ImportStarted
+from projections.rooms.directory.events import ImportStarted
 from projections.rooms.domain.attribution import COMMAND, Attribution
 from projections.rooms.domain.catalog import Catalog, OwningFaculty, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times
@@ -32,7 +32,6 @@ class Campus(Driver):
     def __init__(self):
         super().__init__(RoomsMachine(Catalog.in_given_order(ROOMS)))
         self.begin_epoch()
-        self.do(ChangeDirectory("activate", DirectoryActivated(), OPERATOR))
         self.do(SetTermDates("dates", TERM, OPERATOR, "2035-08-06", "2035-11-30"))
         self.do(ChangeDirectory("import", ImportStarted("list", TERM, (1,)), OPERATOR))
 

@@ -4,9 +4,6 @@ from datetime import date
 
 from ops.services.bookings.booking_editor import build_exact_amendment
 from projections.rooms.commands import ACCEPTED, Reserve, SetTermDates
-from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised
-from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requested_dates import without_meetings
 from projections.rooms.domain.requirements import Requirements
@@ -25,7 +22,6 @@ def book(campus, name):
 
 def test_cancelling_every_meeting_frees_the_room_in_a_term_of_five_days():
     campus = Campus(date(2027, 2, 1))
-    campus.send(ChangeDirectory("upgrade", FormatLevelRaised(NEWEST_LEVEL), OPERATOR))
     campus.send(SetTermDates("dates", TERM, OPERATOR, MONDAY, FRIDAY, ()))
     rooms = book(campus, "cancelled")
 

@@ -13,11 +13,12 @@ from nodes.transport.encoding import Encoding, parse
 from ops.lab.sim.small_rooms_config import HOLD_MS
 from projections.rooms.commands import Answer, Proposal, Reserve
 from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import DirectoryActivated
+from projections.rooms.directory.events import FormatLevelRaised
+from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.domain.attribution import COMMAND, Attribution
 from tests.unit.nodes.rooms.server.simulated_frontend import ACK, ENDPOINTS, SOL, SimulatedFrontend, msgpack
 
-ACTIVATION = ChangeDirectory("activate", DirectoryActivated(), "operator")
+ACTIVATION = ChangeDirectory("activate", FormatLevelRaised(NEWEST_LEVEL), "operator")
 
 
 @pytest.fixture

@@ -5,7 +5,6 @@ import pytest
 from nodes.rooms import wire
 from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.principals import faculty, principal
-from nodes.rooms.wire.message_versions import ignored_fields
 from nodes.rooms.wire.messages import DatesRequest, PlacementsRequest, ReleaseRequest, TermChangeReply
 from projections.rooms.commands import Amendment, Days
 from projections.rooms.domain.meeting_times import parse_meeting_times
@@ -65,7 +64,6 @@ def test_start_date_before_the_term_is_not_reported_as_an_ignored_field(server):
     requirements = SERIES._replace(since="2027-01-04")
     result = server.book(requirements)
     assert result.fit == SERIES
-    assert ignored_fields(SOL._replace(fit=requirements), result) == []
 
 
 def test_dated_request_can_be_retried_with_original_or_resolved_requirements(server):

@@ -19,7 +19,8 @@ from nodes.rooms.wire.messages import (
 from nodes.rooms.wire.schema import to_wire_map
 from ops.lab.sim.small_rooms_config import CATALOG
 from projections.rooms.commands import Amendment, Answer, Change
-from projections.rooms.directory.events import DirectoryActivated, FormatLevelRaised, GrantCreated, ImportStarted
+from projections.rooms.directory.events import FormatLevelRaised, GrantCreated, ImportStarted
+from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.directory.grants import TOKEN
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.attribution import COMMAND, PROXY, Attribution
@@ -37,7 +38,7 @@ NEW_BOOKING = BOOKING._replace(transaction_id="new", by_name=True)
 def frontend():
     """Faculty 3 has a booking, and a coordinator of faculty 4 has a token."""
     frontend = SimulatedFrontend()
-    for change in (DirectoryActivated(), GrantCreated(COORDINATOR)):
+    for change in (FormatLevelRaised(NEWEST_LEVEL), GrantCreated(COORDINATOR)):
         assert ask(frontend, "operator:ana", DirectoryRequest("d", change)) == "ACCEPTED"
     assert ask(frontend, "faculty:3", BOOKING) == "ACCEPTED"
     return frontend

@@ -16,6 +16,7 @@ from nodes.rooms.wire.messages import (
 from ops.lab.sim.small_rooms_config import CATALOG
 from projections.rooms.commands import Amendment, Answer, Reserve
 from projections.rooms.directory.events import CurrentTermChosen, FormatLevelRaised
+from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.domain.attribution import COMMAND, PROXY, Attribution
 from tests.unit.nodes.rooms.server.simulated_frontend import SimulatedFrontend, ask, last_seq
 from tests.unit.rooms.ruled_campus import EVA, LUIS, weekly
@@ -30,7 +31,7 @@ def frontend():
     """Eva has a pending request."""
     frontend = SimulatedFrontend()
     for message in (
-        DirectoryRequest("level", FormatLevelRaised(2)),
+        DirectoryRequest("level", FormatLevelRaised(NEWEST_LEVEL)),
         DatesRequest("dates", TERM, "2099-01-05", "2099-03-27"),
         RulesRequest("rules", TERM, "everyone"),
     ):

@@ -10,7 +10,6 @@ from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.server import worker_protocol
 from nodes.rooms.wire.field_types import HOURS
 from nodes.rooms.wire.fields import check_unknown_fields
-from nodes.rooms.wire.message_versions import ignored_fields, too_old_refusal
 from nodes.rooms.wire.messages import (
     InvalidMessage,
     PlacementsRequest,
@@ -124,16 +123,6 @@ def test_reply_round_trips_and_is_within_the_limits_of_older_readers(reply, days
     assert fields_of(reply) == fields_of(reply._replace(days=None))
 
 
-def test_messages_without_new_fields_keep_their_released_length():
-    messages = RELEASE, CORRECTION, ACCEPTED, CORRECTED, Proposal("t1", (), (), (), 9)
-    decoders = [wire.decode_requests] * 2 + [wire.decode_any_reply] * 3
-    decoded = [
-        decode(wire.encode(message, Encoding.MSGPACK)).messages[0]
-        for decode, message in zip(decoders, messages, strict=True)
-    ]
-    assert list(map(len, decoded)) == [3, 11, 12, 4, 6]
-
-
 def test_request_dates_are_encoded_in_the_horario_field():
     assert sent_map(program_request(hours=MONDAY, first=FIRST, since=TODAY))["horario"] == {
         "semanal": ["MO 08:00-10:00"],
@@ -229,34 +218,3 @@ def test_largest_reply_can_be_read(encoding):
     payload = wire.encode(reply, encoding)
     assert wire.decode_answers(payload).messages == [reply]
     assert wire.decode_answers(pack_single_payload([payload] * 2, encoding)).messages == [reply] * 2
-
-
-@pytest.mark.parametrize(
-    ("request_", "reply", "names"),
-    [
-        (RELEASE._replace(since=TODAY, by_import=True), RELEASED, ["since", "by_import"]),
-        (RELEASE._replace(since=WHOLE_TERM), RELEASED, []),
-        (CORRECTION._replace(since=TODAY), CORRECTED, ["since"]),
-        (CORRECTION._replace(since=TODAY), Res("c1", "INVALID", "NOT_FREE"), []),
-        (program_request(hours=MONDAY, since=TODAY), ACCEPTED._replace(fit=Requirements(hours=MONDAY)), ["since"]),
-        (program_request(since=TODAY, skips_breaks=True), ACCEPTED, []),
-        (program_request(seats=40, hours=MONDAY), ACCEPTED._replace(fit=Requirements(40)), ["hours"]),
-        (
-            sol(SERIES._replace(first="", last="")),
-            ACCEPTED._replace(fit=Requirements(hours=MONDAY, weeks=SERIES.weeks)),
-            ["details", "skips_breaks", "term_start", "origin"],
-        ),
-    ],
-)
-def test_date_fields_are_reported_as_ignored_if_the_reply_has_no_days_field(request_, reply, names):
-    assert ignored_fields(request_, reply) == names
-    assert ignored_fields(request_, reply._replace(days=Days())) == []
-
-
-def test_refusal_by_an_older_release_is_explained():
-    hours = Res("t1", "INVALID", "BAD_FIELD", "hours (horario): must be at most 21 non-overlapping meetings")
-    type_tag = hours._replace(reason="tipo: must be SOL, ACK, LIB, CIE, ABR, CAM, COR or FEC")
-    assert "faculty or server is too old" in too_old_refusal(program_request(dates=(EXAM,)), hours).reason
-    assert "server is too old" in too_old_refusal(RELEASE._replace(first=FIRST), type_tag).reason
-    assert too_old_refusal(program_request(hours=MONDAY), hours) is None
-    assert too_old_refusal(program_request(dates=(EXAM,)), hours._replace(reason="the term has no dates yet")) is None

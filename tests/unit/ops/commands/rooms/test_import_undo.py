@@ -16,9 +16,6 @@ from ops.text.translations import get_translations
 from projections.rooms import events
 from projections.rooms.audit.checker import check_rooms
 from projections.rooms.commands import NOT_FREE, OVERTAKEN, Change, CloseTerm, CorrectPlacements, Reinstate, Release
-from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised
-from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.meeting_times import parse_meeting_times, week_mask
 from projections.rooms.domain.moment import Moment
@@ -113,7 +110,6 @@ def test_late_undo_changes_the_past_until_the_upgrade_is_finished(campus):
     now = Moment(date(2027, 3, 16), 0)
     whole = import_changes(campus.history(), IMPORT.import_id, now)
     assert (whole.needs_upgrade, whole.changes[0].at, whole.changes[0].past[-1].day.day) == (True, None, 15)
-    campus.do(ChangeDirectory("upgrade", FormatLevelRaised(NEWEST_LEVEL), OPERATOR))
     late = import_changes(campus.history(), IMPORT.import_id, now)
     assert (late.needs_upgrade, late.changes[0].past, late.changes[0].kept) == (False, (), whole.changes[0].past)
 

@@ -6,8 +6,6 @@ from ops.services.bookings.booking_editor import BookingEditor
 from ops.services.bookings.correction_scope import InvalidCorrection
 from ops.services.bookings.meetings import MeetingChoice
 from projections.rooms.commands import TermChangeResult
-from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import DirectoryActivated
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.history.store import RequestHistory
 from tests.unit.ops.commands.rooms.spring_changes import (
@@ -20,12 +18,11 @@ from tests.unit.ops.commands.rooms.spring_changes import (
     course,
     select,
 )
-from tests.unit.rooms.spring_campus import OPERATOR, TERM, SpringCampus, on
+from tests.unit.rooms.spring_campus import TERM, SpringCampus, on
 
 
 def booked(fields):
     campus = SpringCampus()
-    campus.do(ChangeDirectory("upgrade", DirectoryActivated(), OPERATOR))
     campus.book("course", seats=15, **fields)
     return campus
 

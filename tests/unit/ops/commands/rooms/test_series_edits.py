@@ -8,8 +8,6 @@ from ops.services.bookings.booking_editor import BookingEditor
 from ops.services.bookings.correction_scope import CorrectionScope, InvalidCorrection
 from ops.text.amendments import describe_times_by_pattern
 from projections.rooms.commands import NOT_FREE, Amendment, TermChangeResult
-from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import DirectoryActivated
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.term_calendar import Occurrence
 from tests.unit.ops.commands.rooms.fall_changes import (
@@ -24,7 +22,7 @@ from tests.unit.ops.commands.rooms.fall_changes import (
     release,
     tried,
 )
-from tests.unit.rooms.fall_campus import ANA, FALL, MO_WE, FallCampus, october
+from tests.unit.rooms.fall_campus import FALL, MO_WE, FallCampus, october
 
 TU_TH = parse_meeting_times(["TU 08:00-10:00", "TH 08:00-10:00"])
 FRIDAY = Occurrence(october(30), 600, 720)
@@ -33,7 +31,6 @@ FRIDAY = Occurrence(october(30), 600, 720)
 @pytest.fixture
 def campus():
     campus = FallCampus(40, 70)
-    campus.do(ChangeDirectory("upgrade", DirectoryActivated(), ANA))
     campus.book("Algebra", *MO_WE)
     return campus
 

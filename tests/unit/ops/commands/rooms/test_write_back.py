@@ -338,7 +338,7 @@ def test_row_finds_its_booking_after_changes_by_its_list_and_by_hand():
 
 @pytest.mark.parametrize("faculty_id", [None, 1])
 def test_rows_find_their_rooms_without_the_column_that_gave_labs_and_weeks(faculty_id):
-    registrar, lines = Registrar(has_dates=True, is_activated=True), ["Course,Section,Students,Hours,Type"]
+    registrar, lines = Registrar(has_dates=True), ["Course,Section,Students,Hours,Type"]
     lines += ["Art,1,20,Mo 8-9,T", "Art,1,20,Tu 8-9,P", "Law,1,80,We 8-9,Intro"]
     meanings = tuple(map(parse_value_option, ("Type:P=lab", "Type:Intro=weeks:1-2")))
     registrar.read = partial(registrar.read, answers=Answers(meanings))

@@ -11,7 +11,6 @@ from projections.rooms.directory.events import (
     RolesAssigned,
     SubjectBound,
 )
-from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.directory.grants import FEED, PERSON
 from projections.rooms.domain.attribution import OIDC, Attribution
 from projections.rooms.domain.origin import Origin
@@ -38,7 +37,6 @@ def imported(requirements):
 class ErasureCampus(RuledCampus):
     def __init__(self):
         super().__init__()
-        self.raise_level(NEWEST_LEVEL)
 
     def change(self, event, actor=OPERATOR):
         result = self.do(ChangeDirectory(self.new_id(), event, actor))

@@ -102,7 +102,7 @@ def test_schedule_starts_with_the_current_class(
 
 
 def test_an_instructors_note_for_the_faculty_is_not_announced(tmp_path: Path) -> None:
-    driver, eva = Campus(level=3), Attribution("eva@example.edu", PROXY, role="requester")
+    driver, eva = Campus(), Attribution("eva@example.edu", PROXY, role="requester")
     driver.book_course(accounts=(eva.name,))
     command = CorrectPlacements("c", "2026-2", FACULTY, "surgery", first="2026-10-12", last="2026-10-12")
     driver.run(command._replace(amendments=(Amendment(1, "Calculus", cancels=True),), attribution=eva))

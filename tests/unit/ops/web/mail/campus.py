@@ -11,7 +11,6 @@ from projections.rooms.commands import (
     SetTermDates,
     SetTermRules,
 )
-from projections.rooms.directory.events import FormatLevelRaised
 from projections.rooms.domain.attribution import PROXY, Attribution
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import parse_meeting_times
@@ -33,10 +32,9 @@ ANA = "owner:ana"
 
 
 class Campus(Office):
-    def __init__(self, level=2):
+    def __init__(self):
         super().__init__()
         self.set_log_time("2026-09-01 10:00")
-        self.change(FormatLevelRaised(level))
         rooms = tuple(Room(name, "classroom", "Main", 40) for name in ("Ceiba", "Nogal", "Booth"))
         self.run(OpenTerm("open", TERM, rooms, OPERATOR))
         self.run(SetTermDates("dates", TERM, OPERATOR, "2026-08-31", "2026-12-18"))

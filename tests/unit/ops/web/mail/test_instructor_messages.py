@@ -16,7 +16,7 @@ from projections.rooms.commands import (
     SetTermDates,
     SetTermRules,
 )
-from projections.rooms.directory.events import FormatLevelRaised, PersonRemoved, RolesAssigned
+from projections.rooms.directory.events import PersonRemoved, RolesAssigned
 from projections.rooms.domain.attribution import PROXY, Attribution
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import Requirements
@@ -31,7 +31,7 @@ NO_MAILBOX = replace(CONFIG, faculties={})
 
 @pytest.fixture
 def campus():
-    campus = Campus(level=3)
+    campus = Campus()
     campus.book_course(accounts=(EVA, "guest@notexample.edu", TOM))
     campus.book_course("Physics", "MO 10:00-12:00", accounts=(EVA,))
     campus.book_course("Art", "TU 10:00-12:00", accounts=("other@example.edu",))
@@ -86,7 +86,6 @@ def test_only_changed_meetings_are_news(campus):
 
 
 def test_both_instructors_hear_of_a_handover_but_not_its_reason(campus):
-    campus.change(FormatLevelRaised(4))
     campus.correct(amendments=(Amendment(1, "Physics", accounts=(TOM,)),), first="2026-12-07", reason="a secret")
     mail = mail_of(campus)
     assert [draft.subject for draft in mail.values()] == ["Your teaching has changed: Physics"] * 2
