@@ -1,4 +1,4 @@
-"""Every command has help with an example, and every documented command exists."""
+"""Every command has help with an example, and the examples are valid."""
 
 import re
 from collections.abc import Iterator
@@ -8,6 +8,7 @@ import click
 import pytest
 
 from ops.cli import VERBS, cli
+from tests.contract.command_lines import all_commands, find_unknown_word
 
 REPOSITORY = Path(__file__).parents[2]
 EXPECTED = {
@@ -33,18 +34,7 @@ EXPECTED = {
     "web token new", "web token list", "web token revoke",
 }  # fmt: skip
 
-
-def commands(group: click.Group, prefix: str = "") -> Iterator[tuple[str, click.Command]]:
-    context = click.Context(group)
-    for name in group.list_commands(context):
-        command = group.get_command(context, name)
-        assert command is not None
-        yield f"{prefix}{name}", command
-        if isinstance(command, click.Group):
-            yield from commands(command, f"{prefix}{name} ")
-
-
-ALL = dict(commands(cli))
+ALL = dict(all_commands())
 
 
 def test_cli_has_exactly_the_expected_commands() -> None:
@@ -87,12 +77,6 @@ def test_command_summaries_in_the_main_help_are_short(name: str) -> None:
     assert VERBS[name].summary.endswith(".")
 
 
-def command_in(line: str) -> str | None:
-    """Return the name of the command that a line runs."""
-    words = line.split()
-    return max((name for name in ALL if words[: len(name.split())] == name.split()), key=len, default=None)
-
-
 def test_commands_page_lists_every_command() -> None:
     page = (REPOSITORY / "docs/reference/commands.md").read_text(encoding="utf-8")
     section = page.partition("## All commands")[2].partition("\n## ")[0]
@@ -103,8 +87,8 @@ def test_commands_page_lists_every_command() -> None:
 
 
 def documented() -> Iterator[tuple[str, str]]:
-    """Yield (document, command line) for every `aulario …` in a code block or in backquotes."""
-    for path in sorted([*REPOSITORY.glob("*.md"), *REPOSITORY.glob("docs/**/*.md"), *REPOSITORY.glob("tests/*.md")]):
+    """Yield (document, command line) for every `aulario …` outside the user docs, which tests/contract checks."""
+    for path in (REPOSITORY / "CHANGELOG.md", REPOSITORY / "SECURITY.md", *sorted(REPOSITORY.glob("tests/*.md"))):
         text = path.read_text(encoding="utf-8")
         for line in re.findall(r"(?:^\s*\$? ?|`)(?:\.venv/bin/)?aulario ([a-z][^`\n]*)", text, re.MULTILINE):
             yield path.name, line
@@ -119,9 +103,5 @@ def examples() -> Iterator[tuple[str, str]]:
 
 @pytest.mark.parametrize(("source", "line"), [*documented(), *examples()])
 def test_every_command_and_option_that_is_documented_exists(source: str, line: str) -> None:
-    name = command_in(line)
-    assert name is not None, f"{source}: there is no command in {line!r}"
-    known_options = {flag for parameter in ALL[name].params for flag in (*parameter.opts, *parameter.secondary_opts)}
-    words = line.partition(" | ")[0].split()  # options after a pipe belong to another program
-    used = {word.partition("=")[0] for word in words if re.fullmatch(r"--?[a-z][a-z-]*(=.*)?", word)}
-    assert used <= known_options | {"--help", "-h"}, f"{source}: {line}"
+    arguments = line.partition(" | ")[0]  # options after a pipe belong to another program
+    assert find_unknown_word(arguments) is None
