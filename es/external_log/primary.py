@@ -55,11 +55,7 @@ class ExternalLogPrimary(PrimaryRole):
         """Return False, because the external log acknowledges no heartbeats."""
         return False
 
-    def may_read(self, now_us: int) -> bool:
-        """Return whether reads may be served, which is true once this primary's first batch has committed."""
-        return self.opened
-
-    def _confirmed_stamp(self, now_us: int) -> int:
+    def _confirmed_stamp(self) -> int:
         """Exempt reads from waiting for a beacon; see `submit`."""
         return NUMBER_END
 

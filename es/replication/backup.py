@@ -10,7 +10,7 @@ from es.log.base import EMPTY, LogHead
 from es.log.chain_rules import find_link_error, head_of
 from es.replication.data_node import DataNode
 from es.replication.effects import Halt
-from es.replication.messages import NO_LEASE_SUFFIX, NUMBER_END, Ack, Batches, Beacon, BeaconAck, Fetch, Frame, Mismatch
+from es.replication.messages import NUMBER_END, Ack, Batches, Beacon, BeaconAck, Fetch, Frame, Mismatch
 
 FOLLOWED_BATCHES_MAX = 2 * TAIL_BATCHES_MAX
 """The limit on batches that a backup holds in memory until they are both durable and committed.
@@ -358,10 +358,6 @@ class BackupRole:
     @property
     def is_primary_stuck(self) -> bool:
         """Whether the primary sends beacons but does not commit, and this backup may replace it (R21)."""
-        # This backup has just acknowledged a beacon, which would renew a lease (R7).
-        return self._is_commit_blocked() and not self._may_primary_hold_lease()
-
-    def _is_commit_blocked(self) -> bool:
         commit_seq = self._blocked_commit_seq
         # A shorter log has lost acknowledged writes (R2). `matched` would not do: comparing the logs needs the primary.
         if commit_seq is None or self.node.chain.head.seq < commit_seq:
@@ -371,7 +367,7 @@ class BackupRole:
     @property
     def primary_gone_us(self) -> int | None:
         """When the primary's process apparently ended, or None if this backup must wait for `grace` (R5)."""
-        if self.disconnected_us is None or self._may_primary_hold_lease():
+        if self.disconnected_us is None:
             return None
         # A restarted backup may have lost acknowledged writes. Waiting gives a live primary time to detect that (R2).
         if not self._has_received_beacon() or not self._has_matched_commits():
@@ -388,11 +384,6 @@ class BackupRole:
         if closed_us is None or closed_us - self.heard_us > 3 * self.node.timing.beacon_us:
             return self.heard_us
         return closed_us
-
-    def _may_primary_hold_lease(self) -> bool:
-        """Return whether the primary may run an older release, whose reads rely on this backup's waiting (R7)."""
-        register = self.node.register
-        return register is None or not register.author.endswith(NO_LEASE_SUFFIX)
 
     def _has_received_beacon(self) -> bool:
         return self._beacon_sent_us > 0

@@ -21,7 +21,7 @@ LIFE_CHARS_MAX = 2 * NAME_CHARS_MAX
 """The maximum length of a process run id, which consists of the node name and the start time on both clocks."""
 
 NO_LEASE_SUFFIX = ".no-lease"
-"""Ends the run id of a server that reads without a lease (R7). Release 0.4.0 would reject a new field for this."""
+"""Ends every run id. Without it, a backup of release 0.11.0 replaces only a primary that is silent (R5, R21)."""
 
 LAYOUT_CHARS_MAX = 1_024
 """The maximum length of `Fold.layout`, which lists a server's applications and their snapshot format versions."""
@@ -221,7 +221,7 @@ class Heartbeat(NamedTuple):
 class Prevote(NamedTuple):
     """Backup → witness: a request for permission to attempt a takeover as primary of `epoch` + 1.
 
-    The primary itself sends it to show that it is busy, not stuck (R21). An older witness would reject a new message.
+    The primary itself sends it to show that it is busy, not stuck (R21).
     """
 
     cluster_id: str

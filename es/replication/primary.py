@@ -311,7 +311,7 @@ class PrimaryRole:
         if not (self.reads or self.position_reads) or not self.opened:
             return
         commit_seq = self.node.commit_seq
-        confirmed_stamp = self._confirmed_stamp(now.boot_us)
+        confirmed_stamp = self._confirmed_stamp()
         answers = self.reads.take_ready(commit_seq, confirmed_stamp)
         answers += self.position_reads.take_ready(commit_seq, confirmed_stamp)
         if answers:
@@ -329,29 +329,12 @@ class PrimaryRole:
             return False
         return self.reads.has_read_since(beacons.stamp) or self.position_reads.has_read_since(beacons.stamp)
 
-    def _confirmed_stamp(self, now_us: int) -> int:
+    def _confirmed_stamp(self) -> int:
         """Return the highest stamp that all required backups have acknowledged, or NUMBER_END if there are none.
 
         Only these backups could take over, so no other server had become primary when that beacon was sent.
         """
         return min(self.tracker.acknowledged_stamps(self.required_members), default=NUMBER_END)
-
-    def may_read(self, now_us: int) -> bool:
-        """Return whether this primary is serving, and all required backups acknowledged a beacon within `lease`.
-
-        A read is then likely to be answered promptly. Only `submit` guarantees a current answer, because a backup may
-        take over at any time.
-        """
-        if not self.opened:
-            return False
-        lease_cutoff_us = now_us - self.node.timing.lease_us
-        for member in self.required_members:
-            if member == self.node.me:
-                continue
-            peer = self.peers.get(member)
-            if peer is None or peer.beacon_us <= lease_cutoff_us:
-                return False
-        return True
 
     # -- messages from backups (R2, R8)
 
@@ -625,7 +608,7 @@ class PrimaryRole:
         has_waiting_batch = self.open_batch is not None or bool(self.flights)
         if has_waiting_batch or self.leaves or not self.is_cut_off(now.boot_us):
             return
-        # A small extension is harmless, and backups of every release can apply it.
+        # A small extension is harmless.
         self._pending_extension_us += self.node.timing.beacon_us
         batch = self._start_batch(now)
         if not batch.entries:  # an application's `extend` has failed

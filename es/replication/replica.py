@@ -328,7 +328,7 @@ class Replica:
         if register is None or node.me not in register.in_sync or len(register.in_sync) == 1:
             return []  # commits do not wait for this node, or no other node could take over
         if self.leading is not None:
-            self._handover_deadline_us = now.boot_us + node.timing.lease_us
+            self._handover_deadline_us = now.boot_us + node.timing.handover_us
             self._leave_deadline_us = self._handover_deadline_us + node.timing.grace_us
             self.leading.start_handover(now)
         elif backup_role is not None and backup_role.primary is not None and ends:
@@ -538,7 +538,7 @@ class Replica:
     def _continue_handover(self, now: ClockReading) -> None:
         """Notify the witness once a successor has the whole log (R11).
 
-        Cancel the handover if it has not completed within `lease`, or if no other member is in sync.
+        Cancel the handover if it has not completed within `handover`, or if no other member is in sync.
         """
         primary_role, node = self.leading, self.node
         if primary_role is None or not primary_role.leaves:

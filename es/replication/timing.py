@@ -1,7 +1,4 @@
-"""The protocol's timeouts and intervals, and their constraints.
-
-None affects safety, unless the primary runs release 0.4.0 or earlier and therefore reads under a lease (R7).
-"""
+"""The protocol's timeouts and intervals, and their constraints. None affects safety."""
 
 from dataclasses import dataclass
 from typing import NamedTuple
@@ -10,7 +7,7 @@ from typing import NamedTuple
 class IntervalConstraint(NamedTuple):
     """The constraint that interval `lesser` is shorter than `greater`, or equal to it if `equal_allowed`.
 
-    Both are names of `Timing` fields without the `_us` suffix, such as "lease".
+    Both are names of `Timing` fields without the `_us` suffix, such as "grace".
     """
 
     lesser: str
@@ -23,8 +20,8 @@ class IntervalConstraint(NamedTuple):
 
 
 ORDERS = (
-    IntervalConstraint("beacon", "lease"),
-    IntervalConstraint("lease", "grace"),
+    IntervalConstraint("beacon", "handover"),
+    IntervalConstraint("handover", "grace"),
     IntervalConstraint("beacon", "shrink"),
     IntervalConstraint("beacon", "stall"),
     IntervalConstraint("shrink", "grace", equal_allowed=True),
@@ -44,7 +41,7 @@ class Timing:
     """The protocol's timeouts and intervals in µs. Raises ValueError if they violate a constraint in `ORDERS`."""
 
     beacon_us: int = 50_000
-    lease_us: int = 300_000
+    handover_us: int = 300_000
     stall_us: int = 300_000
     shrink_us: int = 400_000
     grace_us: int = 500_000
@@ -77,13 +74,10 @@ class Timing:
 
         It never may if the timeouts are so short that they would not outlast a lost beacon at half the usual rate.
         """
-        has_margin = self.heartbeat_us > self.beacon_us and 3 * self.heartbeat_us <= min(self.lease_us, self.shrink_us)
+        shortest_timeout_us = min(self.handover_us, self.shrink_us)
+        has_margin = self.heartbeat_us > self.beacon_us and 3 * self.heartbeat_us <= shortest_timeout_us
         return has_margin and unchanged_us >= IDLE_AFTER_US
 
 
 def _format_interval(interval: str, value_us: int) -> str:
     return f"{interval} ({value_us // 1000} ms)"
-
-
-SLOW = Timing(beacon_us=100_000, lease_us=800_000, stall_us=800_000, shrink_us=1_000_000, grace_us=1_500_000)
-"""Longer intervals for tests that do not measure failover time and may run on machines that pause."""

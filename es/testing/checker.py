@@ -41,6 +41,8 @@ class InvariantChecker:
     def __init__(self) -> None:
         self.primary_of: dict[int, str] = {}
         self.promised_of: dict[str, int] = {}
+        self._ended_epoch_of: dict[str, int] = {}
+        """The last epoch that each node has asked the witness to end."""
         self.counted_on: dict[str, int] = {}
         """For each node whose disk lost acknowledged writes, the sequence number that the primary knows it had reached.
         """
@@ -70,6 +72,16 @@ class InvariantChecker:
     def forget_promise(self, node: str) -> None:
         """Forget the lowest epoch that a node promised to follow, because its disk was replaced or lost writes."""
         self.promised_of.pop(node, None)
+        self._ended_epoch_of.pop(node, None)
+
+    def on_swap_request(self, node: str, epoch: int) -> None:
+        """Record that a node has asked the witness to end `epoch`."""
+        self._ended_epoch_of[node] = epoch
+
+    def on_acknowledgement(self, node: str, epoch: int) -> None:
+        """Check that a backup acknowledges nothing in an epoch after it has claimed the next one (R5)."""
+        if epoch <= self._ended_epoch_of.get(node, 0):
+            raise InvariantViolation("R5", f"{node} acknowledged a message of epoch {epoch} after claiming a later one")
 
     def on_repair(self, node: str, after_seq: int) -> None:
         """Check that a node that lost acknowledged events is detected instead of silently repaired (R2)."""

@@ -31,6 +31,7 @@ from es.replication.messages import (
     Batches,
     Beacon,
     BeaconAck,
+    CompareAndSwap,
     Fetch,
     Member,
     Message,
@@ -48,7 +49,6 @@ from es.replication.witness import SaveRegister, Witness, WitnessEffect
 from es.testing.checker import InvariantChecker, InvariantViolation, RegisterRebuildChecker
 from es.testing.disk import CorruptibleLog, SimulatedDisk
 from es.testing.fault_profile import FaultProfile
-from es.testing.lease_replica import LeaseReplica
 from es.testing.takeover_time import TakeoverTimeCheck
 from es.testing.world import SimulatedWorld, random_between
 
@@ -165,8 +165,6 @@ class SimulatedCluster(SimulatedWorld):
         self.load = load
         self.checker = InvariantChecker()
         self.min_copies = faults.min_copies
-        self.lease_servers = set(faults.lease_servers)
-        """The servers that behave like release 0.4.0 from their next start."""
         self._read_arrivals: dict[int, tuple[ClientAnswer, int]] = {}
         """Each waiting read and the last acknowledged event on its arrival, by the id of its answer."""
         self.rebuilding = RegisterRebuildChecker()
@@ -325,10 +323,7 @@ class SimulatedCluster(SimulatedWorld):
         node.flush_planned = False
         node.promised = -1
         node.disk.free_us = self.now_us
-        replica_class = LeaseReplica if node.name in self.lease_servers else Replica
-        node.replica = replica_class(
-            node.log, self.machines(), self.timing, self.clock(node.name), None, self.min_copies
-        )
+        node.replica = Replica(node.log, self.machines(), self.timing, self.clock(node.name), None, self.min_copies)
         node.heard = set()
         self._tick_and_reschedule(node, node.lives)
 
@@ -436,8 +431,13 @@ class SimulatedCluster(SimulatedWorld):
                 self.send(node.name, name, self._deliver, message, node.name)
 
     def _send_message(self, node: SimulatedNode, effect: SendMessage) -> None:
-        if type(effect.message) is Batches:
-            self.checker.on_repair(effect.node, effect.message.after_seq)
+        match effect.message:
+            case Batches(after_seq=after_seq):
+                self.checker.on_repair(effect.node, after_seq)
+            case CompareAndSwap(epoch=epoch):
+                self.checker.on_swap_request(node.name, epoch)
+            case Ack(epoch=epoch) | BeaconAck(epoch=epoch):
+                self.checker.on_acknowledgement(node.name, epoch)
         if effect.node == WITNESS:
             self.send(node.name, WITNESS, self._deliver_to_witness, effect.message)
         else:

@@ -20,7 +20,6 @@ OUTCOMES: Final = (
     REMOVED := "core blocked: removed from the in-sync set",
     NO_TAKEOVERS_LEFT := "core blocked: too many takeovers",
     NEVER_ANSWERED := "core blocked: the witness never reached the restarted primary",
-    LEASE := "core blocked: the primary may hold a lease",
 )
 
 MARGIN_US: Final = 4_000_000
@@ -64,8 +63,7 @@ def await_core_progress(cluster: FaultyCluster, core: Collection[str]) -> str:
 
 
 def _find_limit(cluster: FaultyCluster, core: Collection[str]) -> str | None:
-    candidates = [name for name in core if cluster.nodes[name].member in cluster.register.in_sync]
-    if not candidates:
+    if not any(cluster.nodes[name].member in cluster.register.in_sync for name in core):
         return REMOVED
     primary = cluster.register.primary.node
     replica = cluster.nodes[primary].replica
@@ -73,7 +71,4 @@ def _find_limit(cluster: FaultyCluster, core: Collection[str]) -> str | None:
         return None
     if replica.node.witness_said_us is None and len(cluster.nodes) == 2:
         return NEVER_ANSWERED
-    # The last limit concerns only backups that still receive beacons.
-    if replica.leading is None or any((primary, name) in cluster.cuts for name in candidates):
-        return None
-    return LEASE if primary in cluster.lease_servers else None
+    return None

@@ -1,8 +1,7 @@
 """Hand-written schedules for situations that random schedules rarely reach.
 
 In each one, a single protocol rule prevents a failure. The correct protocol passes them all, and the mutant that breaks
-the rule fails. See `es.testing.scripted_scenario` for the script syntax. Schedules that begin with `downgrade` test
-rules that protect the read lease of an older primary during a rolling upgrade.
+the rule fails. See `es.testing.scripted_scenario` for the script syntax.
 """
 
 from es.testing.replacement_schedules import REPLACEMENT_SCHEDULES
@@ -10,8 +9,7 @@ from es.testing.takeover_schedules import TAKEOVER_SCHEDULES
 
 DIRECTED: dict[str, str] = {
     "late promise": """
-# A backup that has claimed the next epoch no longer renews the current primary's lease (R5, R7).
-> downgrade a
+# A backup that has claimed the next epoch no longer acknowledges the current primary's beacons (R5).
 > run 1000
 > cut a w
 > hold Beacon a -> b
@@ -28,7 +26,7 @@ DIRECTED: dict[str, str] = {
 > total at a
 > run 20
 """,
-    "read without a lease": """
+    "unconfirmed read": """
 # An isolated primary stops serving reads before another node can lead (R7).
 > run 1000
 > cut a w
@@ -164,8 +162,7 @@ DIRECTED: dict[str, str] = {
 > run 1000
 """,
     "promise not stored": """
-# A backup remembers its claim on the next epoch across a restart and does not renew the old lease (R5).
-> downgrade a
+# A backup remembers its claim on the next epoch across a restart, and acknowledges no more beacons (R5).
 > run 1000
 > cut a w
 > hold Beacon a -> b
@@ -185,22 +182,19 @@ DIRECTED: dict[str, str] = {
 """,
     "no grace after the own start": """
 # A backup that has just started cannot know how long the primary has been silent, so it waits a full grace period (R5).
-> downgrade a
 > run 1020
 > cut a w
 > run 700
 > crash b
 > cut a b
 > restart b
-> run 60
-> credit x 5 at b
-> run 20
-> total at a
-> run 20
+> run 100
+> mend
+> run 300
+> await a 0
 """,
     "grant after the primary spoke": """
 # A grant means that the witness has not heard the primary. It is void if the backup has heard it since (R5).
-> downgrade a
 > run 1000
 > cut a w
 > hold Beacon a -> b
@@ -208,13 +202,11 @@ DIRECTED: dict[str, str] = {
 > run 700
 > release Beacon
 > run 20
-> cut a b
 > release Granted
 > run 60
-> credit x 5 at b
-> run 20
-> total at a
-> run 20
+> mend
+> run 300
+> await a 0
 """,
     "witness grants without silence": """
 # A primary that the witness can hear is not replaced just because its backup cannot. Replacing it would be safe, but
@@ -244,7 +236,7 @@ DIRECTED: dict[str, str] = {
 > run 100
 > await a 0
 """,
-    "lease from the arrival": """
+    "late acknowledgement confirms a read": """
 # An acknowledgement confirms only the reads before its beacon, however late it arrives (R7).
 > run 1000
 > cut a w
@@ -262,7 +254,7 @@ DIRECTED: dict[str, str] = {
 > release BeaconAck
 > run 20
 """,
-    "read without the lease of pending": """
+    "read without a pending backup": """
 # A pending backup may lead as soon as the witness adds it to the in-sync set, before the primary knows (R4, R7).
 > run 1000
 > crash b
@@ -282,8 +274,7 @@ DIRECTED: dict[str, str] = {
 > run 20
 """,
     "clock read once a turn": """
-# A backup that was frozen reads the clock again before it handles a beacon, or it would not wait for the lease (R7).
-> downgrade a
+# A backup that was frozen reads the clock again before it handles a beacon, or it would take over too early (R5).
 > run 1000
 > cut a w
 > run 510
@@ -291,10 +282,9 @@ DIRECTED: dict[str, str] = {
 > run 385
 > cut a b
 > run 190
-> credit x 5 at b
-> run 10
-> total at a
-> run 20
+> mend
+> run 300
+> await a 0
 """,
     "late acknowledgement of a replaced disk": """
 # An acknowledgement from a replaced disk arrives after the new disk has made contact. It must not count (R1).
@@ -426,25 +416,8 @@ DIRECTED: dict[str, str] = {
 > crash a
 > await b 1000
 """,
-    "reads after handing over": """
-# A primary stops serving reads when it hands over, because its successor does not wait for the lease (R7, R11).
-> downgrade a
-> run 1000
-> hold Leaving a -> b
-> leave a
-> run 5
-> cut a w
-> cut b -> a
-> release Leaving
-> run 30
-> credit x 5 at b
-> run 20
-> total at a
-> run 20
-""",
     "leaving of an older epoch": """
 # A primary hands over, its successor never takes over, and it leads again. Its old `Leaving` message is void (R11).
-> downgrade a
 > run 1000
 > hold Leaving a -> w
 > leave a
@@ -462,10 +435,9 @@ DIRECTED: dict[str, str] = {
 > cut a w
 > cut a b
 > run 30
-> credit x 5 at b
-> run 20
-> total at a
-> run 20
+> mend
+> run 300
+> await a 0
 """,
     "heir not asked again": """
 # A backup's disk lost acknowledged writes, and the primary starts a handover before it finds out (R2, R11).

@@ -30,7 +30,7 @@ IMPOSSIBLE: frozenset[Transition] = frozenset(
 
 POSSIBLE: tuple[Transition, ...] = tuple(transition for transition in TRANSITIONS if transition not in IMPOSSIBLE)
 KINDS = DEFAULT.kinds
-NEED_BOTH = ("wipe", "damage", "lying disk", "lost lease", "one stays down")
+NEED_BOTH = ("wipe", "damage", "lying disk", "isolate with readers", "one stays down")
 """Fault kinds that require both nodes to be running or in sync."""
 
 PAIRS = tuple(

@@ -105,7 +105,7 @@ class FaultInjector:
             "damage": self._corrupt_disk,
             "lying disk": self._fake_fsync_then_crash,
             "pause in a turn": self._freeze_mid_iteration,
-            "lost lease": self._isolate_primary_with_readers,
+            "isolate with readers": self._isolate_primary_with_readers,
             "one stays down": self._keep_node_down,
             "witness pause": self._inject_witness_pause,
             SWITCHOVER: self._inject_switchover,
@@ -320,7 +320,7 @@ class FaultInjector:
     def _start_handover_window(self) -> int:
         """Return the maximum duration of a handover, and inject no false fsyncs until then: they would lose data."""
         timing = self.cluster.timing
-        duration_us = timing.lease_us + timing.grace_us
+        duration_us = timing.handover_us + timing.grace_us
         self._handover_until_us = self.cluster.now_us + duration_us
         return duration_us
 

@@ -42,14 +42,12 @@ class FaultProfile:
         ("write error", 2),
         ("damage", 2),
         ("lying disk", 3),
-        ("lost lease", 3),
+        ("isolate with readers", 3),
         ("one stays down", 2),
         ("witness pause", 2),
     )
     gone_every_ms: int = 0
     """Mean interval between signals, mostly false, that the primary's process has ended (R5). 0 disables them."""
-    lease_servers: tuple[str, ...] = ()
-    """The servers that read under a lease, as release 0.4.0 does."""
     min_copies: int = field(default=1, compare=False)
     """The servers' setting (R20). It is no fault, so a profile can equal `CALM` with any value."""
     wrong_clock_every_ms: int = 0
@@ -86,7 +84,6 @@ class FaultProfile:
             cut_ms_max=rng.choice((700, 1_500)),
             leave_every_ms=0 if seed % 8 != 6 else 700,  # not random: an extra draw would change existing schedules
             gone_every_ms=rng.choice((0, 300, 1_000)),
-            lease_servers=("a",) if rng.random() < 0.15 else (),
             wrong_clock_every_ms=1_500 if seed % 16 == 7 else 0,
         )
 

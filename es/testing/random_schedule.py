@@ -99,8 +99,8 @@ def _disturb_idle_cluster(cluster: FaultyCluster, injector: FaultInjector) -> No
     primaries = cluster.serving_primaries()
     fault_us = injector.inject_into_idle_cluster()
     for name in primaries:
-        cluster.allow_only_readers(name, fault_us + cluster.timing.lease_us)
-    cluster.run_for(fault_us + cluster.timing.lease_us)
+        cluster.allow_only_readers(name, fault_us + cluster.timing.handover_us)
+    cluster.run_for(fault_us + cluster.timing.handover_us)
     cluster.run_until(cluster.is_settled, HEALING_US, "recovery from a fault of the idle cluster")
     _check_logs(cluster)
 

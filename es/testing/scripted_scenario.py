@@ -7,7 +7,6 @@
     > run 500               advance 500 ms; no trace lines means that nothing notable happened
     > crash a               lose all in-flight writes; append `keep N` to keep the first N
     > restart a             also accepts `w`, the witness
-    > downgrade a           restart a as release 0.4.0, which reads under a lease
     > gone a b w            b and w believe that a's process has ended; `connected a b`: b completes a handshake
     > leave a               planned switchover; `end a` shuts the process down gracefully
     > wipe a                replace the disk with an empty one; the process must be down; also accepts `w`
@@ -347,10 +346,6 @@ def _run_process_command(cluster: ScriptedCluster, words: list[str]) -> bool:
         case ["restart", "w"]:
             cluster.restart_witness()
         case ["restart", node]:
-            cluster.restart(node)
-        case ["downgrade", node]:
-            cluster.lease_servers.add(node)
-            cluster.crash(node)
             cluster.restart(node)
         case ["replace", "w"]:
             cluster.replace_witness()

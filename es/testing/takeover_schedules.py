@@ -1,17 +1,5 @@
 """Hand-written schedules in which the primary seems gone or stuck (R5, R7, R21), by the mutant detected."""
 
-_READ_AT_DEPOSED_PRIMARY = """
-> run 1010
-> cut a b
-> cut a w
-> gone a w b
-> run 20
-> credit x 5 at b
-> run 10
-> total at a
-> run 20
-"""
-
 _BACKUP_LOSES_A_COMMIT = """
 > run 1000
 > hold Frame a -> b
@@ -38,8 +26,17 @@ _FALSE_SIGNAL_THEN_DETECTION = """
 
 TAKEOVER_SCHEDULES: dict[str, str] = {
     # The takeover, the write and the read all happen between two beacons.
-    "read confirmed by an earlier beacon": _READ_AT_DEPOSED_PRIMARY,
-    "early takeover during a lease": "> downgrade a" + _READ_AT_DEPOSED_PRIMARY,
+    "read confirmed by an earlier beacon": """
+> run 1010
+> cut a b
+> cut a w
+> gone a w b
+> run 20
+> credit x 5 at b
+> run 10
+> total at a
+> run 20
+""",
     # A delayed batch matches the restarted backup's log, but only a beacon shows how much has committed.
     "early takeover without a beacon": _BACKUP_LOSES_A_COMMIT + "> hold Beacon a -> b" + _FALSE_SIGNAL_THEN_DETECTION,
     "early takeover without the commits": _BACKUP_LOSES_A_COMMIT + _FALSE_SIGNAL_THEN_DETECTION,
@@ -117,19 +114,5 @@ TAKEOVER_SCHEDULES: dict[str, str] = {
 > run 15000
 > mend
 > await b 1000
-""",
-    # The beacons and their acknowledgements pass, but a batch does not.
-    "stuck primary replaced during a lease": """
-> downgrade a
-> run 1000
-> cut a w
-> hold Frame a -> b
-> hold Batches a -> b
-> credit x 5 at a
-> run 1150
-> credit y 5 at b
-> run 20
-> probe a
-> run 20
 """,
 }

@@ -22,7 +22,6 @@ ALL_SCRIPTS = {path.stem: path.read_text(encoding="utf-8") for path in SCRIPTS} 
 UNMODELLED_MUTANTS = {
     # They change only when a takeover starts, which the model leaves open.
     "clock read once a turn",
-    "early takeover during a lease",
     "gone despite a beacon",
     "gone despite a handshake",
     "gone despite a heartbeat",

@@ -105,7 +105,7 @@ class TraceValidator:
             queue = getattr(replica.leading, queue_name, ())
             length = len(queue)
             refusal = method(*arguments)
-            if self.is_modelled and len(queue) > length and node.name not in self.lease_servers:
+            if self.is_modelled and len(queue) > length:
                 answer = queue[-1].answer
                 self.act("receive_read", node.name, replica.node.fold.seq if method_name == "submit" else answer.seq)
                 # Keeping the answer prevents the reuse of its id.
@@ -170,7 +170,7 @@ class TraceValidator:
         self._follow_commit(node)
         if effect.batch is not None:
             self.act("answer_write", node.name, effect.batch.last_seq)
-        elif node.name not in self.lease_servers:
+        else:
             for answer in effect.answers:
                 _, read = self._reads.pop(id(answer), (answer, None))
                 self.act("answer_read", node.name, read)

@@ -37,7 +37,7 @@ def test_stored_register_is_read_and_replaced_beside_its_spare(tmp_path):
     assert (witness_state_file.load(register), spare.read_bytes()) == (b"third", REGISTER)
 
 
-def test_stored_register_shows_that_its_primary_reads_without_a_lease(tmp_path):
+def test_stored_register_keeps_the_suffix_of_its_author(tmp_path):
     (tmp_path / "register").write_bytes(NO_LEASE_REGISTER)
     register = unpack_register(witness_state_file.load(tmp_path / "register"))
     assert (register.epoch, register.author) == (2, f"a.5.7{NO_LEASE_SUFFIX}")

@@ -5,10 +5,14 @@ from collections import Counter
 import pytest
 
 from es.replication.effects import WITNESS
-from es.replication.timing import SLOW, Timing
+from es.replication.timing import Timing
 from es.testing.example_ledger import Credit, Ledger
 from es.testing.world import LINK_US
+from nodes.config.cluster import PROFILES
+from nodes.config.protocol_timing import protocol_timing
 from tests.simulation.idle_cluster import BUSY_US, IDLE_US, run_to_phase, start_cluster
+
+SLOW = protocol_timing(PROFILES["slow"])
 
 PRIMARY_PAUSE_US = 450_000 - LINK_US[1]
 BACKUP_PAUSE_US = 400_000 - 2 * LINK_US[1]
@@ -75,13 +79,18 @@ def test_an_idle_cluster_sends_fewer_messages_until_the_next_write():
     assert (busy["a", "b"], busy["a", WITNESS], busy["b", WITNESS]) == (20, 10, 10)
 
 
-@pytest.mark.parametrize("timing", [Timing(), SLOW, Timing(lease_us=60_000), Timing(beacon_us=100_000)], ids=repr)
+@pytest.mark.parametrize(
+    "timing",
+    [Timing(), SLOW, Timing(handover_us=60_000), Timing(beacon_us=100_000)],
+    ids=repr,
+)
 def test_an_idle_primary_always_has_a_recent_acknowledgement(timing):
     cluster = start_cluster(IDLE_US + timing.grace_us, timing=timing)
     primary = cluster.nodes["a"].replica.leading
     for _ in range(500):
         cluster.run_for(1_000)
-        assert primary.may_read(cluster.clock("a").boot_us)
+        (stamp,) = primary.tracker.acknowledged_stamps(primary.required_members)
+        assert cluster.clock("a").boot_us - stamp < timing.handover_us
 
 
 def test_servers_store_the_commit_point_of_a_write_after_idleness_within_two_beacons():

@@ -23,7 +23,7 @@ REQUIRED_MUTANTS = {
     "expiry not logged", "self-promotion", "going alone without the witness", "no duplicate table",
     "reply before replication", "acknowledgement before fsync", "no epoch fence", "joining early",
     "compare-and-swap without compare", "stale pending reply", "acknowledgement of any epoch", "late promise",
-    "resumed epoch", "early duplicate answer", "read without a lease", "no start barrier", "hash not checked",
+    "resumed epoch", "early duplicate answer", "unconfirmed read", "no start barrier", "hash not checked",
     "deadline by wall clock", "partial batch applied", "mobile lab counted twice",
 }  # fmt: skip
 """The minimum set of bugs that the simulator must detect."""

@@ -8,13 +8,12 @@ from es.replication import batch_chain, data_node
 from es.replication.effects import WITNESS
 from es.replication.timing import Timing
 from es.testing.checker import InvariantViolation
-from es.testing.core_progress import LEASE, NEVER_ANSWERED, REMOVED, SERVED, await_core_progress
-from es.testing.directed_schedules import DIRECTED
+from es.testing.core_progress import NEVER_ANSWERED, REMOVED, SERVED, await_core_progress
 from es.testing.fault_injector import FOREVER_US
 from es.testing.fault_profile import CALM
 from es.testing.faulty_cluster import FaultyCluster
 from es.testing.mutants import apply_mutant
-from es.testing.scripted_scenario import LEDGER, ScriptedCluster, _run_command, play
+from es.testing.scripted_scenario import LEDGER, ScriptedCluster, _run_command
 from ops.lab.sim.mutants import MUTANTS
 from ops.lab.sim.suite import CHAT, LOADS, ROOMS
 from tests.scenarios.scripts import PAIR_REQUIRING_TWO, THREE, THREE_REQUIRING_TWO, run
@@ -170,12 +169,6 @@ def test_r21_a_refill_without_progress_does_not_protect_the_primary():
     assert set(primaries(trace)) == {"b"}
 
 
-def test_r21_without_its_guard_a_takeover_breaks_a_lease():
-    name = "stuck primary replaced during a lease"
-    with apply_mutant(MUTANTS[name]), pytest.raises(InvariantViolation, match="I6"):
-        play(DIRECTED[name])
-
-
 @pytest.mark.parametrize(
     ("name", "seed"), [("stuck primary kept", 13), ("wait not doubled", 12), ("blocked commit ignored", 11)]
 )
@@ -190,7 +183,6 @@ def test_random_schedules_of_three_servers_detect_the_mutant(name, seed):
     [
         ("cut a b; run 1000", REMOVED),
         ("cut a b; cut w -> a; crash a; restart a", NEVER_ANSWERED),
-        ("downgrade a; run 1000; cut a w; cut b -> a; credit x 1 at a", LEASE),
     ],
 )
 def test_the_progress_check_names_the_limit_that_blocks_a_core(commands, outcome):

@@ -14,8 +14,7 @@ from tests.prove.command import command, replay, start
 
 def run_schedule(seed, trace=None):
     machines, load = LOADS[(LEDGER, ROOMS, LEDGER, FACULTIES, CHAT)[seed % 5]]
-    # No release that reads under a lease has the setting.
-    profile = replace(FaultProfile.randomized(seed), min_copies=2, lease_servers=())
+    profile = replace(FaultProfile.randomized(seed), min_copies=2)
     # Each planned stop or isolation stops this pair, so at the usual rates the clients could not finish in time.
     profile = replace(profile, leave_every_ms=4 * profile.leave_every_ms, gone_every_ms=4 * profile.gone_every_ms)
     with patch.object(random_schedule, "CoverageCluster", ValidatedCluster):

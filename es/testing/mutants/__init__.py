@@ -3,7 +3,7 @@
 The schedules that the correct protocol passes must detect every mutant. Production code has no test switches; a mutant
 patches methods while it is applied:
 
-    with apply_mutant(MUTANTS["read without a lease"]):
+    with apply_mutant(MUTANTS["unconfirmed read"]):
         schedule.run(…)
 """
 
@@ -63,7 +63,6 @@ def apply_mutant(mutant: Mutant | None) -> Iterator[None]:
 
 _on_register = Replica._on_register
 _try_promotion = Replica._try_promotion
-_on_granted = Replica._on_prevote_granted
 _node_init = DataNode.__init__
 
 
@@ -201,7 +200,7 @@ def _answer_reads_at_once(self: PrimaryRole, waiter: Any, application: str, comm
     return refusal
 
 
-def _confirm_every_read(self: PrimaryRole, now_us: int) -> int:  # noqa: ARG001 - patched signature
+def _confirm_every_read(_self: PrimaryRole) -> int:
     return NUMBER_END
 
 
@@ -355,7 +354,7 @@ MUTANTS: dict[str, Mutant] = {
         "a retry is answered before the original request has committed",
         ((PrimaryRole, "submit", _answer_reads_at_once),),
     ),
-    "read without a lease": Mutant(
+    "unconfirmed read": Mutant(
         "R7", "an isolated primary still serves reads", ((PrimaryRole, "_confirmed_stamp", _confirm_every_read),)
     ),
     "late acknowledgement of a replaced disk": Mutant(

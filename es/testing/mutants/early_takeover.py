@@ -29,7 +29,7 @@ def _report_commit_point_at_once(self: PrimaryRole, waiter: Any, now: ClockReadi
     return refusal
 
 
-def _read_without_departed(self: PrimaryRole, _now_us: int) -> int:
+def _read_without_departed(self: PrimaryRole) -> int:
     running_members = self.required_members - self.tracker.departed.keys()
     return min(self.tracker.acknowledged_stamps(running_members), default=NUMBER_END)
 
@@ -62,11 +62,6 @@ TAKEOVER_MUTANTS: dict[str, Mutant] = {
     ),
     "takeover invited without a write": Mutant(
         "R5", "the witness invites a takeover without testing its disk", ((Witness, "_test_disk", lambda *_: []),)
-    ),
-    "early takeover during a lease": Mutant(
-        "R5",
-        "a backup does not wait for the lease of a primary of an older release",
-        ((BackupRole, "_may_primary_hold_lease", lambda _self: False),),
     ),
     "early takeover without a beacon": Mutant(
         "R5",

@@ -14,12 +14,6 @@ _step = Witness.step
 _required_members = vars(PrimaryRole)["required_members"].fget
 
 
-def _hand_over_still_reading(self: Replica, successor: str, now: ClockReading) -> None:  # noqa: ARG001 - patched signature
-    self._send_leave_notice(successor)
-    assert self.leading is not None
-    self.leading.cancel_handover()
-
-
 def _accept_any_leaving(self: Replica, leaving_message: Leaving, sender: str, now: ClockReading) -> None:  # noqa: ARG001 - signature
     if self.following is not None:
         self.following.is_left = True
@@ -45,11 +39,6 @@ def _required_without_departed(self: PrimaryRole) -> set[Member]:
 
 
 LEAVING_MUTANTS: dict[str, Mutant] = {
-    "reads after handing over": Mutant(
-        "R11",
-        "a primary still serves reads after a handover",
-        ((Replica, "_step_down", _hand_over_still_reading),),
-    ),
     "leaving of an older epoch": Mutant(
         "R11",
         "a Leaving message from an earlier epoch is accepted in the current one",

@@ -20,9 +20,4 @@ STUCK_PRIMARY_MUTANTS: dict[str, Mutant] = {
         "a backup never suspects a primary whose beacons arrive",
         ((BackupRole, "is_primary_stuck", False),),
     ),
-    "stuck primary replaced during a lease": Mutant(
-        "R21",
-        "a backup replaces a stuck primary of an older release, whose lease it has just renewed",
-        ((BackupRole, "is_primary_stuck", property(BackupRole._is_commit_blocked)),),
-    ),
 }

@@ -58,7 +58,7 @@ def _count_ack_for_last_beacon(self: PrimaryRole, ack: BeaconAck, now: ClockRead
     _on_beacon_ack(self, ack._replace(sent_us=self._beacons.stamp), now)
 
 
-def _read_without_pending(self: PrimaryRole, now_us: int) -> int:  # noqa: ARG001 - patched signature
+def _read_without_pending(self: PrimaryRole) -> int:
     assert self.node.register is not None
     return min(self.tracker.acknowledged_stamps(set(self.node.register.in_sync)), default=NUMBER_END)
 
@@ -119,16 +119,16 @@ SILENCE_MUTANTS: dict[str, Mutant] = {
     "no start barrier of the witness": Mutant(
         "R5", "the witness skips the grace period after it starts", ((Witness, "_is_alive", _alive_only_if_heard),)
     ),
-    "lease from the arrival": Mutant(
+    "late acknowledgement confirms a read": Mutant(
         "R7",
         "a late acknowledgement counts for the newest beacon",
         ((PrimaryRole, "on_beacon_ack", _count_ack_for_last_beacon),),
     ),
-    "read without the lease of pending": Mutant(
+    "read without a pending backup": Mutant(
         "R7", "reads do not wait for a pending backup", ((PrimaryRole, "_confirmed_stamp", _read_without_pending),)
     ),
     "clock read once a turn": Mutant(
-        "R7",
+        "R5",
         "input drained after a freeze is processed with the clock reading from before it",
         ((FrozenLoopIteration, "uses_stale_clock", _always_use_stale_clock),),
     ),

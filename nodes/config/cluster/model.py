@@ -45,7 +45,13 @@ APPLICATIONS = (ROOMS, CHAT)
 WORKERS_FOR = ("lbb", "all")
 SERVERS_MIN = 2
 
-TIMING_ORDERS = (*ORDERS, IntervalConstraint("retry", "answer"))
+_SETTING_NAMES = {"handover": "lease"}
+"""The protocol's intervals that have another name in `aulario.toml`."""
+
+TIMING_ORDERS = tuple(
+    IntervalConstraint(_SETTING_NAMES.get(lesser, lesser), _SETTING_NAMES.get(greater, greater), equal_allowed)
+    for lesser, greater, equal_allowed in (*ORDERS, IntervalConstraint("retry", "answer"))
+)
 """Pairs of timing settings in which the first must be shorter than the second (or equal, where allowed)."""
 
 

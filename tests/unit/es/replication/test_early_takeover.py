@@ -4,13 +4,13 @@ import pytest
 
 from es.codec import GENESIS_HASH
 from es.replication.effects import WITNESS
-from es.replication.messages import NO_LEASE_SUFFIX, Beacon, BeaconAck, Granted, Heartbeat, Prevote, Registered
+from es.replication.messages import Beacon, BeaconAck, Granted, Heartbeat, Prevote, Registered
 from es.replication.role_transitions import Role
 from es.replication.witness import SendReply, Witness
 from tests.simulation.idle_cluster import BUSY_US, IDLE_US, run_to_phase, start_cluster
 from tests.unit.es.replication.driver import CLUSTER, TIMING, A, B, Driver, register
 
-REGISTER = register(3, A, A, B, author=f"a.1.1{NO_LEASE_SUFFIX}")
+REGISTER = register(3, A, A, B)
 
 
 @pytest.fixture
@@ -42,6 +42,10 @@ def test_r5_prevotes_are_repeated_every_5_ms_for_100_ms(backup):
         backup.now_us = backup.replica.deadline(backup.now)
         backup.tick()
     assert sent_ms == [*range(0, 100, 5), 150, 200]
+
+
+def test_r5_the_run_id_has_the_suffix_that_release_0_11_requires_for_an_early_takeover(backup):
+    assert backup.replica.node.life.endswith(".no-lease")
 
 
 def test_r5_the_end_of_another_backup_starts_no_takeover(backup):

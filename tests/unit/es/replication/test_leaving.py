@@ -108,7 +108,7 @@ def test_r11_switchover_is_abandoned_without_a_successor_or_the_witness() -> Non
         driver.collect(driver.replica.leave(driver.now))
         if has_successor:
             driver.ack_beacon()
-        driver.tick(TIMING.lease_us / 1_000)
+        driver.tick(TIMING.handover_us / 1_000)
         assert driver.replica.active
         assert driver.replica.has_left(driver.now), "the switchover has ended"
         assert driver.submit("x", Credit("x", 5)) is None

@@ -273,8 +273,8 @@ def test_r13_commit_stall_extends_deadlines() -> None:
 @pytest.mark.parametrize(
     ("changes", "sentence"),
     [
-        ({"beacon_us": 300_000}, "beacon .300 ms. must be less than lease .300 ms."),
-        ({"lease_us": 500_000}, "lease .500 ms. must be less than grace .500 ms."),
+        ({"beacon_us": 300_000}, "beacon .300 ms. must be less than handover .300 ms."),
+        ({"handover_us": 500_000}, "handover .500 ms. must be less than grace .500 ms."),
         ({"shrink_us": 50_000}, "beacon .50 ms. must be less than shrink .50 ms."),
         ({"shrink_us": 501_000}, "shrink .501 ms. must be at most grace .500 ms."),
         ({"stall_us": 500_000}, "stall .500 ms. must be less than grace .500 ms."),

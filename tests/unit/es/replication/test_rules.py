@@ -42,7 +42,7 @@ from tests.unit.es.replication.driver import (
 
 GRACE_MS = TIMING.grace_us / 1_000
 SHRINK_MS = TIMING.shrink_us / 1_000
-LEASE_MS = TIMING.lease_us / 1_000
+HANDOVER_MS = TIMING.handover_us / 1_000
 STALL_MS = TIMING.stall_us / 1_000
 BEACON_MS = TIMING.beacon_us / 1_000
 
@@ -603,7 +603,7 @@ def test_r7_beacons_for_reads_do_not_postpone_the_timers(primary: Driver) -> Non
 
 
 def test_r7_primary_without_in_sync_backups_serves_reads_at_once(solo_primary: Driver) -> None:
-    solo_primary.run_for(10 * LEASE_MS)
+    solo_primary.run_for(10 * HANDOVER_MS)
     solo_primary.submit("read", ReadTotal())
     assert answers_by_waiter(solo_primary) == {"read": 0}
 

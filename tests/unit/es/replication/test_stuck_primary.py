@@ -3,16 +3,7 @@
 import pytest
 
 from es.codec import GENESIS_HASH
-from es.replication.messages import (
-    NO_LEASE_SUFFIX,
-    Beacon,
-    CompareAndSwap,
-    Granted,
-    Heartbeat,
-    Member,
-    Prevote,
-    Registered,
-)
+from es.replication.messages import Beacon, CompareAndSwap, Granted, Heartbeat, Member, Prevote, Registered
 from es.replication.stuck_primary import TAKEOVERS_MAX
 from es.replication.witness import SendReply, Witness
 from es.testing.example_ledger import Credit, Ledger, ReadTotal
@@ -116,9 +107,9 @@ def test_r21_a_takeover_that_was_not_stored_does_not_double_the_wait():
     assert arbiter.claim()
 
 
-def prevotes_after(beacons, author=NO_LEASE_SUFFIX):
+def prevotes_after(beacons):
     """Deliver beacons (delay in ms, head, commit point) to a backup with an empty log, and return its pre-votes."""
-    backup, current_register = Driver(B), register(3, A, A, B, author=author)
+    backup, current_register = Driver(B), register(3, A, A, B)
     backup.deliver(Registered(current_register, 0))
     backup.fsync()
     for delay_ms, head_seq, commit_seq in beacons:
@@ -142,10 +133,6 @@ WAITING = (100, 1, 0)
 )
 def test_r21_a_backup_suspects_a_primary_that_does_not_commit(beacons, count):
     assert len(prevotes_after(beacons)) == count
-
-
-def test_r21_a_backup_does_not_suspect_a_primary_that_may_hold_a_lease():
-    assert prevotes_after([WAITING] * 20, author="a-life") == []
 
 
 def primary_of_a_pair():

@@ -329,7 +329,7 @@ def test_r1_acknowledgement_beyond_the_head_is_ignored(primary: Driver) -> None:
 def test_r7_acknowledgement_of_a_future_beacon_confirms_no_read(primary: Driver) -> None:
     primary.repeat_register()
     primary.ack_beacon(sent_us=MAX_NUMBER)
-    primary.now_us += TIMING.lease_us
+    primary.now_us += TIMING.handover_us
     primary.submit("read", ReadTotal())
     primary.tick(0)
     assert primary.answers() == []
