@@ -269,7 +269,7 @@ def decode_batch(data: bytes) -> Batch:
     Raise `RemoteProtocolError` if it is malformed. Event types are not checked here: an unknown type halts the node
     when the event is applied.
     """
-    if len(data) > BATCH_BYTES_MAX + 2048:  # earlier releases accepted up to 1 MiB + 1 KiB
+    if len(data) > BATCH_BYTES_MAX + 2048:  # stored logs may have batches of up to 1 MiB + 1 KiB
         raise RemoteProtocolError(f"a batch of {len(data)} bytes exceeds the size limit")
     try:
         format_version, epoch, first_seq, prev_hash, ts_us, raw_entries = unpack_single_value(data)

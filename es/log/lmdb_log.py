@@ -236,7 +236,7 @@ class LmdbLog(EventLog):
     def batches(self, from_seq: int = 1) -> Iterator[Batch]:
         return decode_stored_batches(self._path, chain.from_iterable(self.stored_chunks(from_seq)))
 
-    def stored_chunks(self, from_seq: int = 1) -> Iterator[Sequence[tuple[bytes, bytes]]]:
+    def stored_chunks(self, from_seq: int) -> Iterator[Sequence[tuple[bytes, bytes]]]:
         """Yield the keys and values of `batches`, unchecked, for `decode_stored_batches` in any process."""
         previous = None
         while chunk := self._read_chunk(max(from_seq, 1), previous):

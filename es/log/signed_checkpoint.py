@@ -25,8 +25,6 @@ from es.safe_msgpack import unpack_single_value
 
 FORMAT = 1
 SIGNATURE_BYTES = 64
-SIGNING_KEY_BYTES = 32
-"""Length of both an Ed25519 secret seed and a public key."""
 
 _DOMAIN = b"es checkpoint\0"
 
@@ -67,7 +65,7 @@ def checkpoint_at(identity: NodeIdentity, head: LogHead) -> Checkpoint:
 
 
 def sign(seed: bytes, checkpoint: Checkpoint) -> SignedCheckpoint:
-    """Sign a checkpoint with an Ed25519 seed of `SIGNING_KEY_BYTES` bytes."""
+    """Sign a checkpoint with an Ed25519 seed of 32 bytes."""
     return SignedCheckpoint(checkpoint, signature_of(_encode_for_signing(checkpoint), _DOMAIN, seed))
 
 

@@ -5,7 +5,6 @@ from typing import Any
 
 from es.codec import Batch, LogEntry, Plain, new_tuple
 from es.exception_summary import summarize_exception
-from es.log.snapshot import SnapshotUnusable
 from es.machine import Event, EventNotApplicable, Machine, UnknownEvent, get_evolve_pair
 from es.replication import events
 from es.replication.events import OutageExtended
@@ -30,14 +29,8 @@ class Fold:
 
     @property
     def layout(self) -> str:
-        """The applications' names and snapshot format versions.
-
-        Raise SnapshotUnusable if an application does not support snapshots.
-        """
-        try:
-            return ", ".join(f"{name} {machine.layout}" for name, machine in self.machines.items())
-        except AttributeError:  # an older application without `layout`
-            raise SnapshotUnusable("the application does not support snapshots") from None
+        """The applications' names and snapshot format versions."""
+        return ", ".join(f"{name} {machine.layout}" for name, machine in self.machines.items())
 
     def apply(self, batch: Batch) -> None:
         """Apply the next batch. Raise UnknownEvent if an event cannot be applied; the node must then halt."""

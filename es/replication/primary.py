@@ -114,18 +114,10 @@ class PrimaryRole:
         """The backups' progress in this epoch."""
         return self.tracker.peers
 
-    @peers.setter
-    def peers(self, peers: dict[Member, PeerProgress]) -> None:
-        self.tracker.peers = peers
-
     @property
     def pending(self) -> Member | None:
         """The member that is joining the in-sync set, if any."""
         return self.in_sync_changes.pending
-
-    @pending.setter
-    def pending(self, member: Member | None) -> None:
-        self.in_sync_changes.pending = member
 
     # -- requests
 

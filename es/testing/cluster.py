@@ -459,8 +459,6 @@ class SimulatedCluster(SimulatedWorld):
         if fold.seq < self._restore_at_seq[node.name]:
             return
         self._restore_at_seq[node.name] = fold.seq + max(RESTORE_EVENTS, fold.seq // 8)
-        if not all(hasattr(machine, "layout") for machine in fold.machines.values()):
-            return  # an older application without snapshots
         restored_state = fold.fresh()
         try:
             restore_copy(fold, restored_state)

@@ -41,16 +41,6 @@ PAIRS = tuple(
 )
 """Possible pairs (first, second), where the second fault starts during or shortly after the first."""
 
-_RELEASED_REASONS = {
-    "elected primary": "the register is ours",
-    "restarted as the registered primary": "the register names this node, which restarted",
-    "prevote granted for an epoch already promised": "the witness granted again what was promised before",
-    "the engine's log has no primary": "no server leads the engine's log",
-    "handed over the primary role": "the lead was handed over",
-    "fatal error": "it must not go on",
-}
-"""The names of transitions are keys in the JSON output of `aulario sim`, so they keep their released wording."""
-
 
 class CoverageCluster(ReplaceableWitnessCluster):
     """A simulated cluster that counts its nodes' role transitions."""
@@ -111,4 +101,4 @@ NOT_COVERED = FaultCoverage(Counter(), Counter(), Counter())
 
 
 def _transition_name(old_role: Role, reason: str) -> str:
-    return f"{old_role.value} -> {TRANSITIONS[old_role, reason].value}: {_RELEASED_REASONS.get(reason, reason)}"
+    return f"{old_role.value} -> {TRANSITIONS[old_role, reason].value}: {reason}"

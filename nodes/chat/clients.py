@@ -44,7 +44,6 @@ class ChatEvent(NamedTuple):
     - HERE and GONE, with `user`: a user came online or went offline.
     - MISSED, with `count`: messages were not delivered. After a login it also has their `numbers`, by group.
     - AWAY and BACK: the connection to the manager was lost or restored.
-    - REPLACED: no longer sent by current managers.
 
     A client that logged in with `shown` receives two more:
 

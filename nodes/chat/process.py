@@ -32,7 +32,7 @@ _SERVICES: Final[Mapping[str, Callable[[ServiceContext], ChatService]]] = {
 }
 
 
-def run_server(config: ClusterConfig, name: str, *, advice: str = "") -> None:
+def run_server(config: ClusterConfig, name: str, *, advice: str) -> None:
     """Run the named chat server until SIGTERM or SIGINT. Raises the same errors as nodes.replication.server.run."""
     server.run(config, name, application(config, config.server(name)), advice=advice)
 

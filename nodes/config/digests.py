@@ -49,7 +49,7 @@ def web_digests(config: ClusterConfig) -> dict[str, str]:
     """Return `process_digests`, and the digests of the settings for the pages and for mail."""
     web, mail = config.web, config.mail
     web_settings = [sorted(web.hosts), dict(web.people), web.public_timetable]
-    if web.university:  # without a name, the digest must match that of older releases during an upgrade
+    if web.university:  # without a name, the digest must match that of release 0.11.0 during an upgrade
         web_settings.append(web.university)
     return process_digests(config) | hash_settings(
         {

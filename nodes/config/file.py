@@ -138,16 +138,6 @@ _PROFILE_KEYS = tuple(
 )
 """The timings in which the profiles differ."""
 
-_UNKNOWN_TO_OLDER_RELEASES = (
-    f'application = "{ROOMS}"',
-    "catalog_reserves_rooms = true",
-    "min_copies = 1",
-    "one_round_trip = false",
-    "public_timetable = false",
-    'university = ""',
-)
-"""Defaults that are not written, because older releases refuse keys that they do not know."""
-
 
 def render_toml(config: ClusterConfig, root: Path, *, for_editing: bool = False) -> str:
     """Serialize a configuration as TOML with every value explicit. `load` with the same `root` restores it.
@@ -156,10 +146,9 @@ def render_toml(config: ClusterConfig, root: Path, *, for_editing: bool = False)
     `for_editing`, the timings of a profile are only comments, because explicit values would override a later profile.
     """
     pairs = partial(_render_toml_assignments, root=root)
-    entries = [pair for pair in pairs(config) if pair not in _UNKNOWN_TO_OLDER_RELEASES]
     terms = [] if config.terms is None else [f"terms = {_render_toml_list(config.terms, root)}"]
     timing = _render_editable_timing(config.timing) if for_editing else pairs(config.timing)
-    lines = [*entries, *terms, "", "[timing]", *timing, "", "[limits]", *pairs(config.limits)]
+    lines = [*pairs(config), *terms, "", "[timing]", *timing, "", "[limits]", *pairs(config.limits)]
     for server in config.servers:
         lines += ["", "[[servers]]", *pairs(server)]
     lines += ["", "[witness]", *pairs(config.witness)]
@@ -177,8 +166,7 @@ def render_toml(config: ClusterConfig, root: Path, *, for_editing: bool = False)
             f"pauses = [{breaks}]",
         ]
     if config.web != WebConfig():
-        web_entries = [pair for pair in pairs(config.web) if pair not in _UNKNOWN_TO_OLDER_RELEASES]
-        lines += ["", "[web]", *web_entries, f"hosts = {_render_toml_list(config.web.hosts, root)}"]
+        lines += ["", "[web]", *pairs(config.web), f"hosts = {_render_toml_list(config.web.hosts, root)}"]
         lines += _render_table_of_lists("web.people", config.web.people, root)
     if (oidc := config.web.oidc) is not None:
         lines += ["", "[web.oidc]", *pairs(oidc), f"domains = {_render_toml_list(oidc.domains, root)}"]
@@ -218,7 +206,7 @@ def render_faculties(faculties: Iterable[FacultyConfig], root: Path) -> str:
     """Serialize faculties as `[[faculties]]` tables, each preceded by an empty line."""
     lines = []
     for faculty in faculties:
-        pairs = [pair for pair in _render_toml_assignments(faculty, root) if pair not in _UNKNOWN_TO_OLDER_RELEASES]
+        pairs = _render_toml_assignments(faculty, root)
         lines += ["", "[[faculties]]", *pairs, "", "[faculties.programs]"]
         lines += [
             f"{_render_toml_value(key, root)} = {_render_toml_value(name, root)}"

@@ -50,14 +50,11 @@ class KeyRotation(NamedTuple):
     """The result of a key rotation.
 
     public                the new public key
-    former_fingerprint    the fingerprint of the old key; None if its file was damaged and the key could not be
-                          identified
     revoked_fingerprints  the fingerprints of the revoked keys
     other_fingerprints    the fingerprints of the principal's other keys that are still allowed
     """
 
     public: PublicKeys
-    former_fingerprint: str | None
     revoked_fingerprints: tuple[str, ...]
     other_fingerprints: tuple[str, ...]
 
@@ -114,7 +111,7 @@ def rotate_keys(directory: Path, owner: Principal, *, keep_old: bool) -> KeyRota
         other_fingerprints = tuple(
             key for key in _allowed_fingerprints(directory, owner) if key != public_keys.fingerprint
         )
-        return KeyRotation(public_keys, old_fingerprint, revoked_keys, other_fingerprints)
+        return KeyRotation(public_keys, revoked_keys, other_fingerprints)
 
 
 def allow_key(directory: Path, public_keys: PublicKeys) -> tuple[str, ...]:

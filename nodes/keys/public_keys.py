@@ -279,7 +279,7 @@ def is_key_file_allowed(directory: Path, principal: Principal, fingerprint: str)
 
 
 def is_key_revoked(directory: Path, fingerprint: str) -> bool:
-    """Return whether a key was revoked on this host. Release 0.3.0 and earlier ones did not record that."""
+    """Return whether a key was revoked on this host. Old key directories may lack the record of a revocation."""
     return (revoked_directory(directory) / fingerprint).exists()
 
 

@@ -30,11 +30,11 @@ class ClientSockets:
         loop: Loop,
         context: Context,
         authenticator: Authenticator,
-        on_ready: Callable[[ClockReading], None] | None = None,
+        on_ready: Callable[[ClockReading], None],
     ) -> None:
         self._server_config = server
         self._frontend = frontend
-        self._on_ready = on_ready or frontend.on_ready
+        self._on_ready = on_ready
         self._heartbeat_schedule = heartbeats
         self._loop = loop
         self._context = context
@@ -60,8 +60,8 @@ class ClientSockets:
         """The address on which clients are served, even if the configuration has a host name."""
 
     def publish(self, now: ClockReading) -> None:
-        """Send the heartbeats that are due."""
-        for heartbeat in self._heartbeat_schedule.due_heartbeats(now):
+        """Send a heartbeat if one is due."""
+        if heartbeat := self._heartbeat_schedule.due_heartbeat(now):
             try:
                 self._heartbeat_listener.socket.send(heartbeat, zmq.NOBLOCK)
             except zmq.Again:

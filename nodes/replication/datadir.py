@@ -108,7 +108,7 @@ def initialise_server(config: ClusterConfig, server: ServerConfig) -> None:
     _ensure_empty_log(config, server)
 
 
-def initialise_witness(config: ClusterConfig, generation: int | None = None) -> None:
+def initialise_witness(config: ClusterConfig, generation: int | None) -> None:
     """Create only the witness's directory, without a register; the servers may be on other machines.
 
     The witness creates the register once every server has answered that it never adopted one (replication rule R18).

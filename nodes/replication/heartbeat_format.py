@@ -1,8 +1,6 @@
 """The wire format of the heartbeats that servers publish to clients: one UTF-8 frame each.
 
-Clients use `NODE {…}`, which every server sends periodically, to find the primary. `HB_ALIVE:PRIMARY {…}` (or BACKUP)
-is for older subscribers, which treat any heartbeat as proof of a working server; only the active server sends it, once
-a second.
+Clients use `NODE {…}`, which every server sends periodically, to find the primary.
 """
 
 import json
@@ -12,7 +10,6 @@ from typing import Any, Final, NamedTuple
 from es.name_validation import TEXT_CHARS_MAX
 
 NODE_TOPIC: Final = b"NODE "
-ALIVE_TOPIC: Final = b"HB"
 BEAT_BYTES_MAX: Final = 4 << 10
 BEATS_KEPT: Final = 8
 
@@ -47,22 +44,6 @@ def encode_node_heartbeat(heartbeat: ServerHeartbeat) -> bytes:
     if heartbeat.waits_for is None:
         del fields["waits_for"]
     return NODE_TOPIC + _to_json(fields).encode()
-
-
-def encode_legacy_heartbeat(heartbeat: ServerHeartbeat, *, is_central: bool) -> bytes:
-    """Encode the legacy `HB_ALIVE` heartbeat, which the active server sends for older subscribers.
-
-    `is_central` is true for the node configured as the central server, regardless of its current role.
-    """
-    assert heartbeat.active, "only the active server may send HB_ALIVE"
-    fields = {
-        "node": heartbeat.node,
-        "role": heartbeat.role,
-        "epoch": heartbeat.epoch,
-        "seq": heartbeat.seq,
-        "active": True,
-    }
-    return f"HB_ALIVE:{'PRIMARY' if is_central else 'BACKUP'} {_to_json(fields)}".encode()
 
 
 def decode_node_heartbeat(frame: bytes) -> ServerHeartbeat | None:

@@ -1,41 +1,27 @@
 """Schedule and build a server's heartbeats to clients. This module does no I/O."""
 
-from typing import Final
-
 from es.name_validation import TEXT_CHARS_MAX
 from es.replication.clock_reading import ClockReading
 from es.replication.replica import Replica
-from nodes.replication.heartbeat_format import ServerHeartbeat, encode_legacy_heartbeat, encode_node_heartbeat
-
-ALIVE_US: Final = 1_000_000
-"""The interval of `HB_ALIVE` heartbeats for older subscribers."""
+from nodes.replication.heartbeat_format import ServerHeartbeat, encode_node_heartbeat
 
 
 class HeartbeatSchedule:
     """Produce a server's heartbeats: every `interval_us` while it is a busy primary, otherwise every `passive_us`.
 
-    `requests` is the endpoint of its ROUTER socket. `is_central` is true for the node configured as the central server.
+    `requests` is the endpoint of its ROUTER socket.
     """
 
     def __init__(
-        self,
-        name: str,
-        requests: str,
-        replica: Replica,
-        interval_us: int,
-        *,
-        is_central: bool,
-        passive_us: int | None = None,
+        self, name: str, requests: str, replica: Replica, interval_us: int, *, passive_us: int | None = None
     ) -> None:
         self._name = name
         self._requests_endpoint = requests
         self._replica = replica
         self._interval_us = interval_us
         self._passive_interval_us = interval_us if passive_us is None else passive_us
-        self._is_central = is_central
         self.next_us = 0
         """When the next heartbeat is due, in µs since boot."""
-        self._next_legacy_heartbeat_us = 0
 
     def make_due_now(self) -> None:
         """Make the next heartbeat due immediately, for example after a role change."""
@@ -46,21 +32,16 @@ class HeartbeatSchedule:
         if self._replica.active:
             self.next_us = min(self.next_us, now.next_multiple_us(self._interval_us))
 
-    def due_heartbeats(self, now: ClockReading) -> list[bytes]:
-        """Return the encoded heartbeats that are due now."""
+    def due_heartbeat(self, now: ClockReading) -> bytes | None:
+        """Return the encoded heartbeat, or None if none is due."""
         if now.boot_us < self.next_us:
-            return []
+            return None
         replica = self._replica
         is_busy = replica.active and replica.leading is not None and not replica.leading.is_idle
         self.next_us = now.next_multiple_us(self._interval_us if is_busy else self._passive_interval_us)
         if replica.active and not replica.may_send_heartbeats(now):
-            return []  # R9: while its disk hangs, an active server must appear dead
-        heartbeat = self._build_heartbeat(now)
-        frames = [encode_node_heartbeat(heartbeat)]
-        if heartbeat.active and now.boot_us >= self._next_legacy_heartbeat_us:
-            self._next_legacy_heartbeat_us = now.next_multiple_us(ALIVE_US)
-            frames.append(encode_legacy_heartbeat(heartbeat, is_central=self._is_central))
-        return frames
+            return None  # R9: while its disk hangs, an active server must appear dead
+        return encode_node_heartbeat(self._build_heartbeat(now))
 
     def _build_heartbeat(self, now: ClockReading) -> ServerHeartbeat:
         replica = self._replica

@@ -145,7 +145,6 @@ class Server:
             server_config.requests,
             self.replica,
             interval_us,
-            is_central=server_config.name == config.preferred,
             passive_us=max(interval_us, min(half_timeout_us, PASSIVE_INTERVAL_MAX_US)),
         )
         self._replica_due_us = now.boot_us

@@ -28,7 +28,7 @@ class ServerStatus:
         digests: DigestManager,
         frontend: ApplicationFrontend,
         authenticator: Authenticator,
-        links: PeerLinks | None = None,
+        links: PeerLinks | None,
     ) -> None:
         self._config = config
         self._configuration_digests = server_digests(config)

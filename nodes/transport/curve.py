@@ -6,7 +6,7 @@ peer, so that no other process can impersonate it.
 
 from collections.abc import Collection
 from pathlib import Path
-from typing import Final, NamedTuple, Protocol
+from typing import Final, NamedTuple
 
 import zmq
 
@@ -25,27 +25,13 @@ CURVE: Final = "curve"
 class KeyChange(NamedTuple):
     """The key changes found by `CurveSecurity.refresh`.
 
-    allow_list_changed  the allow-list changed
-    revoked_kinds       the kinds of principal that lost a key
-    must_reopen         all sockets must be reopened, because the key of this process or of a peer it connects to was
-                        replaced
+    revoked_kinds  the kinds of principal that lost a key
+    must_reopen    all sockets must be reopened, because the key of this process or of a peer it connects to was
+                   replaced
     """
 
-    allow_list_changed: bool
     revoked_kinds: frozenset[str]
     must_reopen: bool
-
-
-class Security(Protocol):
-    """Interface for securing a socket before it is bound or connected."""
-
-    def listen(self, socket: zmq.Socket[bytes], door: str) -> None:
-        """Configure a socket before binding it. `door` is the listener's name in nodes.transport.authorization."""
-        ...
-
-    def call(self, socket: zmq.Socket[bytes], peer: Principal) -> None:
-        """Configure a socket before connecting it to `peer`."""
-        ...
 
 
 class NoSecurity:
@@ -131,7 +117,7 @@ class CurveSecurity:
         self._seen_revocation_count = len(watcher.revocations)
         is_own_key_replaced = self._reload_secret(is_changed)
         is_peer_key_replaced = is_changed and self._update_pinned_keys()
-        return KeyChange(is_changed, revoked_keys, is_own_key_replaced or is_peer_key_replaced)
+        return KeyChange(revoked_keys, is_own_key_replaced or is_peer_key_replaced)
 
     def _update_pinned_keys(self) -> bool:
         """Record the current key of each called peer, and return whether a socket may still expect another."""

@@ -110,10 +110,8 @@ class Listener:
         loop.register(self._monitor.events, self._monitor.on_ready)
         authenticator.add_listener(self)
 
-    def messages(
-        self, messages_max: int = DRAIN_MESSAGES_MAX, bytes_max: int = READ_BYTES_MAX
-    ) -> Iterator[ReceivedMessage]:
-        """Yield up to `messages_max` pending messages without blocking; the last may exceed `bytes_max`.
+    def messages(self, messages_max: int = DRAIN_MESSAGES_MAX) -> Iterator[ReceivedMessage]:
+        """Yield up to `messages_max` pending messages without blocking; the last may exceed `READ_BYTES_MAX`.
 
         Messages from refused sessions are counted and skipped. There is no read-ahead: the socket serves its
         connections round-robin and TCP applies backpressure, so reading ahead would only benefit a flooding client.
@@ -121,7 +119,7 @@ class Listener:
         self.read_count += 1
         read_bytes = 0
         for _ in range(messages_max):
-            if read_bytes >= bytes_max or (self._is_discarding_frames and self._discard_frames()):
+            if read_bytes >= READ_BYTES_MAX or (self._is_discarding_frames and self._discard_frames()):
                 return
             try:
                 route = self.socket.recv(zmq.NOBLOCK)

@@ -56,7 +56,7 @@ class ListenerMonitor:
         limiter: ConnectionLimiter,
         refuse: RejectionCallback,
         on_end: Callable[[int], bool],
-        on_peer_closed: Callable[[int], None] | None = None,
+        on_peer_closed: Callable[[int], None] | None,
     ) -> None:
         self._watched_socket = socket
         self.events = monitor(context, socket)

@@ -28,7 +28,3 @@ class TokenBucket:
     def take(self, tokens: int) -> None:
         """Remove tokens. The level may become negative, and then refills from there."""
         self._level_microtokens -= tokens * _MICRO
-
-    def ready_us(self, tokens: int = 1) -> int:
-        """Return the time, in µs since boot, at which `tokens` tokens are available."""
-        return self._refilled_us + max(0, -(-(tokens * _MICRO - self._level_microtokens) // self._tokens_per_s))

@@ -30,7 +30,7 @@ def test_passing_run_reports_its_commands_faults_and_coverage() -> None:
     assert details["commit"]
     assert details["commands"] >= 600
     assert details["faults"] == sum(details["counts"]["faults"].values())
-    assert details["counts"]["transitions"]["claiming -> opening: the register is ours"] > 0
+    assert details["counts"]["transitions"]["claiming -> opening: elected primary"] > 0
     assert details["counts"]["pairs"]
 
 

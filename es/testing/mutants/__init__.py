@@ -250,7 +250,7 @@ def _request_change_with_pending(self: PrimaryRole, now_us: int) -> None:
 
 def _drop_late_pending(self: PrimaryRole, now_us: int) -> None:
     if self.pending is not None and self.tracker.is_ack_overdue(self.pending, now_us):
-        self.pending = None
+        self.in_sync_changes.pending = None
     _request_in_sync_change(self, now_us)
 
 

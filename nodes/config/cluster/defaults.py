@@ -51,7 +51,7 @@ def _http_endpoint(port: int) -> str:
     return f"http://{HOST}:{port}"
 
 
-def default_server(index: int, name: str, directory: Path, base_port: int | None = None) -> ServerConfig:
+def default_server(index: int, name: str, directory: Path, base_port: int | None) -> ServerConfig:
     """Return the default configuration of the server at `index` (from 0) on this host.
 
     Its ports are the standard ones plus 10 per index, or are derived from `base_port`.
@@ -79,7 +79,7 @@ def default_server(index: int, name: str, directory: Path, base_port: int | None
     )
 
 
-def default_witness(directory: Path, base_port: int | None = None) -> WitnessConfig:
+def default_witness(directory: Path, base_port: int | None) -> WitnessConfig:
     """Return the default configuration of the witness on this host."""
     port, http_port = (5560, 9601) if base_port is None else (base_port + 26, base_port + 29)
     return WitnessConfig(_tcp_endpoint(port), _http_endpoint(http_port), directory / "witness")

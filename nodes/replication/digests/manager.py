@@ -6,11 +6,9 @@ outage.
 
 from collections import Counter
 from collections.abc import Callable, Sequence
-from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
 from es.codec import Batch
-from es.log.snapshot import SnapshotUnusable
 from es.replication.clock_reading import ClockReading
 from es.replication.data_node import DataNode
 from es.replication.digests import DigestComparer
@@ -48,8 +46,7 @@ class _DigestJob(NamedTuple):
 class DigestManager:
     """Periodically hash one server's state and compare the hash with those of its peers.
 
-    Call `on_turn` several times per second. `servers` names all configured servers. Nothing is hashed if the
-    application does not support snapshots (`layout` and `to_plain`).
+    Call `on_turn` several times per second. `servers` names all configured servers.
     """
 
     def __init__(self, node: DataNode, servers: Sequence[str], fork: Fork | None = None) -> None:
@@ -69,10 +66,8 @@ class DigestManager:
         self._logged_failure: str | None = None
         self._logged_differing_peers: list[str] = []
         self._logged_outliers: list[str] = []
-        with suppress(SnapshotUnusable):
-            self._state_layout = node.fold.layout
-            if all(hasattr(machine, "to_plain") for machine in node.fold.machines.values()):
-                node.on_digest_point = self._start
+        self._state_layout = node.fold.layout
+        node.on_digest_point = self._start
 
     def on_turn(self, now: ClockReading) -> list[SendMessage]:
         """Collect a finished state hash, publish it once its events have committed, and return messages to send."""

@@ -11,7 +11,7 @@ from es.replication.clock_reading import ClockReading
 from es.replication.events import APPLICATION, ClockAnomaly, EpochStarted, OutageExtended, decode_event, encode_event
 from es.replication.log_clock import CLOCK_JUMP_US, LogClock
 from es.replication.messages import Batches, Beacon, Granted, Registered
-from es.replication.timing import SLOW, Timing
+from es.replication.timing import Timing
 from es.testing.example_ledger import Credit, Ledger
 from projections.rooms.commands import Reserve
 from projections.rooms.domain.catalog import default_catalog
@@ -293,4 +293,4 @@ def test_heartbeat_interval_allows_several_heartbeats_within_grace() -> None:
 
 
 def test_shrink_timeout_may_equal_the_grace_period() -> None:
-    assert Timing(shrink_us=500_000).shrink_us == SLOW.grace_us - 1_000_000
+    assert Timing(shrink_us=500_000).shrink_us == Timing().grace_us

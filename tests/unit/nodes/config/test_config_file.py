@@ -10,10 +10,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from es.name_validation import is_name, normalize_nfc
-from es.replication.timing import ORDERS
 from nodes.config.cluster import (
     PROFILES,
     SECURITY,
+    TIMING_ORDERS,
     ClusterConfig,
     ConfigError,
     FacultyName,
@@ -235,7 +235,7 @@ def test_byte_order_mark_is_ignored(tmp_path: Path) -> None:
 
 
 def test_protocol_timing_orders_are_enforced_and_hold_in_every_profile() -> None:
-    for order in ORDERS:
+    for order in TIMING_ORDERS:
         lesser, greater = f"{order.lesser}_ms", f"{order.greater}_ms"
         for timing in PROFILES.values():
             assert order.holds(getattr(timing, lesser), getattr(timing, greater))

@@ -26,10 +26,9 @@ def test_name_survives_a_rewrite_of_the_file(tmp_path, name):
 
 
 @pytest.mark.parametrize("line", ["", 'university = ""'])
-def test_unset_name_is_not_written(tmp_path, line):
+def test_unset_name_is_empty(tmp_path, line):
     config = read_web_table(tmp_path, f"public_timetable = true\n{line}")
     assert config.web.university == ""
-    assert "university" not in render_toml(config, tmp_path)
 
 
 @pytest.mark.parametrize("value", ["7", "false", r'"Two\nlines"', r'"Bell\u0007"', f'"{"x" * 201}"'])

@@ -154,7 +154,7 @@ def test_rotation_replaces_the_local_key_but_not_those_of_other_hosts(tmp_path: 
     remote_key = new_keys(WITNESS, LONG_AGO).public
     add_to_allow_list(tmp_path, remote_key)
     rotation = rotate_keys(tmp_path, WITNESS, keep_old=False)
-    assert (rotation.former_fingerprint, rotation.revoked_fingerprints) == (old_key.fingerprint, (old_key.fingerprint,))
+    assert rotation.revoked_fingerprints == (old_key.fingerprint,)
     assert load_secret(tmp_path, WITNESS).public == rotation.public
     assert set(AllowList(tmp_path).all()) == {remote_key, rotation.public}
 
@@ -198,10 +198,8 @@ def test_rotation_repairs_a_damaged_secret_as_the_error_suggests(tmp_path: Path,
     rotation = rotate_keys(tmp_path, WITNESS, keep_old=keep_old)
     assert load_secret(tmp_path, WITNESS).public == rotation.public == AllowList(tmp_path).newest(WITNESS)
     assert AllowList(tmp_path).is_allowed(WITNESS, old_key.fingerprint) == keep_old
-    assert (rotation.former_fingerprint, rotation.other_fingerprints) == (
-        old_key.fingerprint,
-        (old_key.fingerprint,) if keep_old else (),
-    )
+    assert rotation.revoked_fingerprints == (() if keep_old else (old_key.fingerprint,))
+    assert rotation.other_fingerprints == ((old_key.fingerprint,) if keep_old else ())
 
 
 @pytest.mark.parametrize("is_legible", [False, True])
@@ -216,7 +214,7 @@ def test_rotating_a_damaged_secret_revokes_the_old_key_only_if_it_is_identifiabl
     rotation = rotate_keys(tmp_path, WITNESS, keep_old=False)
     assert AllowList(tmp_path).is_allowed(WITNESS, remote_key.fingerprint)
     assert AllowList(tmp_path).is_allowed(WITNESS, old_key.fingerprint) == (not is_legible)
-    assert rotation.former_fingerprint == (old_key.fingerprint if is_legible else None)
+    assert rotation.revoked_fingerprints == ((old_key.fingerprint,) if is_legible else ())
 
 
 def test_rotation_is_refused_if_the_secret_is_missing_or_another_principals(tmp_path: Path) -> None:

@@ -190,14 +190,6 @@ def test_closing_leaves_no_digest_subprocess_running(primary: Primary, monkeypat
     assert not Path(f"/proc/{child}").exists()
 
 
-@pytest.mark.parametrize("missing", ["layout", "to_plain"])
-def test_an_application_without_snapshots_has_no_digests(missing: str) -> None:
-    primary = Primary(type("OldLedger", (FaultyLedger,), {missing: property()})())
-    primary.reach_point()
-    primary.digests.on_message(StateDigest(CLUSTER, "b", 1, bytes(32), "ledger 1", bytes(32)))
-    assert (primary.digests._job, primary.turn(), primary.digests.status) == (None, [], None)
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("change", [{"cluster_id": "other"}, {"node": "a"}, {"node": "z"}])
 def test_digests_from_unconfigured_peers_are_ignored(primary: Primary, change: dict[str, str]) -> None:

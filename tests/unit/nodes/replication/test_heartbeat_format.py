@@ -4,13 +4,7 @@ import json
 
 import pytest
 
-from nodes.replication.heartbeat_format import (
-    ALIVE_TOPIC,
-    ServerHeartbeat,
-    decode_node_heartbeat,
-    encode_legacy_heartbeat,
-    encode_node_heartbeat,
-)
+from nodes.replication.heartbeat_format import ServerHeartbeat, decode_node_heartbeat, encode_node_heartbeat
 
 HEARTBEAT = ServerHeartbeat("a", "primary", 4, 120, True, "tcp://127.0.0.1:5555", ("a", "b"))
 
@@ -29,20 +23,6 @@ def test_heartbeat_omits_waits_for_when_it_is_unset() -> None:
     assert list(fields) == ["node", "role", "epoch", "seq", "active", "requests", "in_sync"]
 
 
-def test_legacy_heartbeat_has_the_configured_role_followed_by_json() -> None:
-    frame = encode_legacy_heartbeat(HEARTBEAT, is_central=True)
-    assert frame.startswith(ALIVE_TOPIC)
-    prefix, _, text = frame.decode().partition(" ")
-    assert prefix == "HB_ALIVE:PRIMARY"
-    assert json.loads(text) == {"node": "a", "role": "primary", "epoch": 4, "seq": 120, "active": True}
-    assert encode_legacy_heartbeat(HEARTBEAT, is_central=False).startswith(b"HB_ALIVE:BACKUP ")
-
-
-def test_legacy_heartbeat_cannot_be_encoded_for_a_passive_server() -> None:
-    with pytest.raises(AssertionError):
-        encode_legacy_heartbeat(HEARTBEAT._replace(active=False), is_central=True)
-
-
 @pytest.mark.parametrize(
     "frame",
     [
@@ -50,7 +30,7 @@ def test_legacy_heartbeat_cannot_be_encoded_for_a_passive_server() -> None:
         b"NODE ",
         b"NODE []",
         b"NODE {}",
-        b"HB_ALIVE:PRIMARY {}",
+        b"OTHER {}",
         b"NODE " + b"[" * 3_000,
         b"NODE \xff",
         encode_node_heartbeat(HEARTBEAT) + b" " * 5_000,

@@ -49,8 +49,8 @@ def test_key_reload_without_free_descriptors_is_logged_once_and_retried(
     output = capsys.readouterr()
     assert (output.out + output.err).count("could not load the new secret key") == 1
     assert (output.out + output.err).count("problem in the allow-list") == 1
-    assert curve.refresh() == KeyChange(allow_list_changed=True, revoked_kinds=frozenset(), must_reopen=True)
-    assert curve.refresh() == KeyChange(allow_list_changed=False, revoked_kinds=frozenset(), must_reopen=False)
+    assert curve.refresh() == KeyChange(revoked_kinds=frozenset(), must_reopen=True)
+    assert curve.refresh() == KeyChange(revoked_kinds=frozenset(), must_reopen=False)
     output = capsys.readouterr()
     assert (output.out + output.err).count("loaded the secret key") == 1
     assert (output.out + output.err).count("problem in the allow-list resolved") == 1

@@ -150,7 +150,7 @@ def test_heartbeat_subscriber_receives_only_its_topic(pool: SocketPool) -> None:
     pub = pool.make(HEARTBEAT_PUB)
     sub = pool.make(listen, sockets.bound_endpoint(pub))
     while not sub.poll(10):  # publish until the subscription has taken effect
-        pub.send(b"HB_ALIVE:PRIMARY {}")
+        pub.send(b"OTHER {}")
         pub.send(b"NODE {}")
     assert sub.recv() == b"NODE {}"
 

@@ -226,7 +226,6 @@ def test_only_async_faculties_of_new_clusters_use_one_round_trip(tmp_path: Path)
     assert in_effect("empty", faculties=0) == [True]
     assert in_effect("old", faculties=2, one_round_trip=False) == [False] * 3
     assert in_effect("old", faculties=3) == [False] * 4
-    assert "one_round_trip" not in (tmp_path / "old/aulario.toml").read_text(), "older releases refuse the key"
 
 
 def test_full_exchange_option_is_saved_for_a_new_cluster_but_not_for_an_existing_one(tmp_path: Path) -> None:
