@@ -140,9 +140,9 @@ def test_init_refuses_an_impossible_setting(tmp_path, options, message):
     assert not (tmp_path / "cluster").exists()
 
 
-def test_init_omits_the_default_and_does_not_change_an_existing_cluster(tmp_path):
+def test_init_writes_the_default_and_does_not_change_an_existing_cluster(tmp_path):
     assert aulario("init", "--dir", tmp_path).returncode == 0
     process = aulario("init", "--dir", tmp_path, "--min-copies", 2)
     assert process.returncode == 2
     assert "min_copies is 1, not 2" in process.stderr
-    assert "min_copies" not in (tmp_path / "aulario.toml").read_text()
+    assert "min_copies = 1" in (tmp_path / "aulario.toml").read_text()

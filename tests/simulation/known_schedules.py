@@ -12,7 +12,7 @@ from ops.lab.sim.suite import FACULTIES, LEDGER, ROOMS, TERMS, WITNESS, SeededSc
 
 FOUND_AT: dict[str, SeededSchedule | str] = {
     "self-promotion": SeededSchedule(LEDGER, 0),
-    "going alone without the witness": SeededSchedule(LEDGER, 82),  # this seed also shrinks quickly
+    "going alone without the witness": SeededSchedule(LEDGER, 14),  # this seed also shrinks quickly
     "reply before replication": SeededSchedule(LEDGER, 0),
     "commit before the own fsync": SeededSchedule(ROOMS, 0),
     "joining early": SeededSchedule(LEDGER, 1),

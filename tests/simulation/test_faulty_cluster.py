@@ -44,7 +44,7 @@ def calls(cluster: FaultyCluster, monkeypatch: pytest.MonkeyPatch) -> Ages:
 
         monkeypatch.setattr(Replica, method, watched)
 
-    for method in ("submit", "step", "persisted", "tick", "flush"):
+    for method in ("submit", "step", "on_persisted", "tick", "flush"):
         watch(method)
     return recorded_calls
 

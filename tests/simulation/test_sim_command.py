@@ -66,7 +66,7 @@ def test_text_output_lists_uncovered_pairs_and_ends_with_no_violation() -> None:
 def test_failing_directed_schedule_is_printed_with_its_script() -> None:
     result = sim("--seeds", "0", "--mutant", "late promise")
     assert result.exit_code == 1
-    assert "VIOLATION directed schedule 'late promise': I6: " in result.stdout
+    assert "VIOLATION directed schedule 'late promise': R5: " in result.stdout
     assert "> release Registered\n" in result.stdout
     assert 'replay: aulario sim --seeds 0 --mutant "late promise"' in result.stdout
 

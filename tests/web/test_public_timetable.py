@@ -154,13 +154,12 @@ def test_term_without_dates_or_meeting_times_has_public_pages_too(tmp_path):
         assert "Sistemas, all day" in site.send(f"{path}periodo=undated").text
 
 
-def test_setting_is_off_by_default_and_written_only_if_it_is_on(tmp_path):
-    """Older releases refuse a file with the key."""
+def test_setting_is_off_by_default_and_survives_a_rewrite_of_the_file(tmp_path):
     file = tmp_path / "aulario.toml"
     for web, is_public in (('hosts = ["rooms.example.edu"]', False), ("public_timetable = true", True)):
         file.write_text(f"[web]\n{web}\n")
         file.write_text(render_toml(load(file, {}, {}), tmp_path))
-        assert load(file, {}, {}).web.public_timetable == ("public_timetable" in file.read_text()) == is_public
+        assert load(file, {}, {}).web.public_timetable == is_public
 
 
 def test_visitors_beyond_the_queue_are_refused(monkeypatch):
