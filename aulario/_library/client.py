@@ -196,10 +196,12 @@ class Client(Log):
         cross_listed: bool = False,
         spread: bool = False,
         week_numbers: str | date | None = None,
+        encoding: str | None = None,
     ) -> ImportResult:
         """Import a term's whole list, as rows or the path of a file. With `plan`, only preview the results.
 
         With a `release_limit` such as "25%", it raises Refused instead of releasing a larger share of the list.
+        A CSV file that is not Unicode needs an `encoding`, such as "windows-1252".
         """
         arguments = dict(locals())
         defaults = {"faculty": None, "sheets": (), "keep_rooms": False, "cross_listed": False, "spread": False}

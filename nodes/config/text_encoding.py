@@ -23,4 +23,5 @@ def decode_lines(data: bytes) -> Iterator[str]:
 
 def error_line_number(error: UnicodeDecodeError) -> int:
     """Return the number of the line on which decoding failed."""
-    return error.object[: error.start].count(b"\n") + 1
+    before = error.object[: error.start]
+    return max(before.count(b"\n"), before.count(b"\r")) + 1  # Excel for Mac ends lines with CR alone

@@ -1,4 +1,4 @@
-"""Read a list of people from a spreadsheet, or from text with any common delimiter and encoding.
+"""Read a list of people from a spreadsheet, or from text with any common delimiter.
 
 If there is a header row, it identifies the name, group and identifier columns. Without one, the first column is the
 name and any others are groups. A plain list with one name per line is also accepted.
@@ -10,11 +10,11 @@ from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple, TypeAlias
 
 from es.name_validation import fold_for_search, normalize_nfc
-from nodes.config.text_encoding import decode_text
 from nodes.keys.principals import is_person_name
 from ops.diagnostic import Diagnostic
 from ops.lists.files.diagnostics import InvalidImportFile
-from ops.lists.files.tables import Row, Table, decode_windows_1252, iter_lines, read_candidate_tables
+from ops.lists.files.encodings import decode_table_text
+from ops.lists.files.tables import Row, Table, iter_lines, read_candidate_tables
 from ops.lists.files.workbook import ROWS_MAX
 from ops.lists.tables.cells import is_placeholder, split_labels
 
@@ -61,14 +61,18 @@ class _PersonRow(NamedTuple):
 
 
 def read_people(
-    data: bytes, is_same_person: IsSamePerson = lambda _name, _lines: True, existing_names: Container[str] = ()
+    data: bytes,
+    is_same_person: IsSamePerson = lambda _name, _lines: True,
+    existing_names: Container[str] = (),
+    *,
+    encoding: str | None = None,
 ) -> Mapping[str, Sequence[str]]:
     """Return each person's groups, by name. Raises InvalidImportFile or UnknownNameColumn.
 
     People with the same name get their e-mail address or number appended: `Anna Smith (anna@example.org)`. So does a
     person who already has such a name (`existing_names`), even if the namesake is not in this list.
     """
-    rows = list(_parse_person_rows(_read_table_rows(data)))
+    rows = list(_parse_person_rows(_read_table_rows(data, encoding)))
     columns = _find_identifier_columns(rows)
     by_name = defaultdict[str, list[_PersonRow]](list)
     for row in rows:
@@ -185,17 +189,13 @@ def _join_name_parts(values: Mapping[int, Sequence[str]]) -> str:
     return " ".join(filter(None, (given_name or name, middle, surname)))
 
 
-def _read_table_rows(data: bytes) -> Sequence[Row]:
+def _read_table_rows(data: bytes, encoding: str | None) -> Sequence[Row]:
     try:
-        tables = read_candidate_tables(data, text_rows_max=TEXT_ROWS_MAX).tables
+        tables = read_candidate_tables(data, text_rows_max=TEXT_ROWS_MAX, encoding=encoding).tables
     except InvalidImportFile as error:
         if error.diagnostic.code != "no_table":
             raise
-        try:
-            text = decode_text(data)
-        except UnicodeDecodeError:
-            text = decode_windows_1252(data) or ""  # read_candidate_tables has refused other code pages
-        tables = [_parse_single_column(text)]
+        tables = [_parse_single_column(decode_table_text(data, encoding).text)]
     table = max(tables, key=lambda table: table.regular_row_count)
     if table.is_truncated:
         rows_max = TEXT_ROWS_MAX if table.sheet is None else ROWS_MAX

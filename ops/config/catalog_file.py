@@ -9,6 +9,7 @@ from nodes.config.cluster import ClusterConfig, ConfigError
 from nodes.rooms.configured_machine import create_machine
 from projections.rooms.domain.catalog import Catalog, Room, default_catalog
 lazy from ops.lists.files.diagnostics import InvalidImportFile
+lazy from ops.lists.files.tables import stored_file_encoding
 lazy from ops.lists.rooms import read_rooms
 lazy from ops.lists.tables.columns import FACULTY, KEPT_FOR, Column
 lazy from projections.rooms.machine import RoomsMachine
@@ -51,7 +52,8 @@ def cell_format_note(config: ClusterConfig) -> str | None:
     if config.catalog is None or config.catalog.suffix.lower() not in (".xlsx", ".ods"):
         return None
     stored_ids = set(configured_catalog(config).ids)
-    displayed_list = read_rooms(config.catalog.read_bytes())
+    data = config.catalog.read_bytes()
+    displayed_list = read_rooms(data, encoding=stored_file_encoding(data))
     differences = [str(problem) for problem in displayed_list.problems] or [
         f"no room is named {room.id}, as displayed" for room in displayed_list.rooms if room.id not in stored_ids
     ]
@@ -61,6 +63,13 @@ def cell_format_note(config: ClusterConfig) -> str | None:
         f"note: {config.catalog} is read without number formats or error checks, as in earlier releases "
         f"({differences[0]}); run `aulario room check` on it, and store room names as text"
     )
+
+
+def catalog_encoding_note(config: ClusterConfig) -> str | None:
+    """Return a note if the configured catalog is not Unicode, since its names may then be garbled."""
+    if config.catalog is None or stored_file_encoding(config.catalog.read_bytes()) is None:
+        return None
+    return f"note: {config.catalog} is not UTF-8, and is read as Windows-1252; save it as XLSX or CSV UTF-8"
 
 
 def _reserving_faculties(config: ClusterConfig) -> Mapping[int, str]:
@@ -78,15 +87,13 @@ def load_catalog(path: Path | None, faculties: Mapping[int, str] | None = None) 
 
 def _read_catalog(path: Path, faculties: Mapping[int, str] | None) -> tuple[Catalog, Sequence[Column]]:
     try:
+        data = path.read_bytes()
         # An upgrade must not rename the rooms of an unchanged file, and `format_catalog_csv` does not escape names.
-        rooms = read_rooms(path.read_bytes(), faculties=faculties, verbatim=True)
+        rooms = read_rooms(data, encoding=stored_file_encoding(data), faculties=faculties, verbatim=True)
     except OSError as error:
         raise ConfigError("catalog", f"{path}: {error}") from error
     except InvalidImportFile as invalid:
-        encoding_note = (
-            "" if invalid.first_non_utf8_line is None else f"; {path}:{invalid.first_non_utf8_line}: not UTF-8"
-        )
-        raise ConfigError("catalog", f"{path}: {invalid}{encoding_note}") from None
+        raise ConfigError("catalog", f"{path}: {invalid}") from None
     if rooms.catalog is None:
         raise ConfigError("catalog", f"{path}: {'; '.join(map(str, rooms.problems))}")
     return rooms.catalog, rooms.columns

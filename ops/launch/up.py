@@ -32,7 +32,12 @@ from ops.commands.terminal.exit_codes import StdoutWriteFailed
 from ops.commands.terminal.options import FILE_THERE, directory_option, parent_option
 from ops.commands.terminal.output import output_option, print_json
 from ops.commands.web.command import create_sign_in_link, exposed_web_warning
-from ops.config.catalog_file import cell_format_note, describe_reserved_rooms_column, format_catalog_csv
+from ops.config.catalog_file import (
+    catalog_encoding_note,
+    cell_format_note,
+    describe_reserved_rooms_column,
+    format_catalog_csv,
+)
 from ops.config.directory import (
     config_in_force,
     config_path,
@@ -254,7 +259,8 @@ def _warn_of_configuration(directory: Path, config: ClusterConfig, *, has_profil
     unused_profile = (
         None if has_profile_option else unused_profile_warning(config_path(directory.absolute()), os.environ)
     )
-    for note in filter(None, (describe_reserved_rooms_column(config), cell_format_note(config), unused_profile)):
+    catalog_notes = describe_reserved_rooms_column(config), cell_format_note(config), catalog_encoding_note(config)
+    for note in filter(None, (*catalog_notes, unused_profile)):
         warn(note)
 
 

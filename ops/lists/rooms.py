@@ -89,6 +89,7 @@ class _ParsedRoomRow(NamedTuple):
 def read_rooms(
     data: bytes,
     *,
+    encoding: str | None = None,
     columns: str | None = None,
     kinds: Mapping[str, str] | None = None,
     sheets: Sequence[str] = (),
@@ -99,6 +100,7 @@ def read_rooms(
 ) -> RoomImport:
     """Read rooms from a CSV file or spreadsheet. Raise `InvalidImportFile` if it contains no table of rooms.
 
+    encoding: The encoding of text that is not Unicode.
     columns: The fields in column order, overriding the header (`room,type,seats,-,accesible`).
     kinds: Overrides that map room types to `classroom`, `lab` or `-` (excluded).
     sheets: The sheets to read together. By default, the longest sheet with a room column is read.
@@ -108,7 +110,7 @@ def read_rooms(
     directory: The log's directory, which has the answers for earlier room lists.
     """
     answers = answers or Answers()
-    source = read_candidate_tables(data, verbatim=verbatim)
+    source = read_candidate_tables(data, verbatim=verbatim, encoding=encoding)
     roles = {value_key(name): role for name, role in answers.roles}
     header = None
     earlier = KeptAnswers()
@@ -131,7 +133,6 @@ def read_rooms(
         roles |= {key: SUGGESTED + role for key, role in kept.table.items() if not roles.get(key)}
         table = find_table(source, ROOMS, columns, sheets, roles | chosen_roles)
     except InvalidImportFile as error:
-        error.first_non_utf8_line = source.first_non_utf8_line
         if error.diagnostic.code in COLUMN_ERRORS:
             sheet = refused_sheet(error, source, ROOMS, sheets)
             add_column_table(error, source, sheet, read_columns(sheet, ROOMS, columns, roles), [ROOM, SEATS])

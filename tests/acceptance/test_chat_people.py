@@ -291,8 +291,10 @@ def test_people_are_added_from_a_csv_list(chat: RunningChat, campus: Path, tmp_p
     path = tmp_path / "estudiantes.csv"
     rows = ("Código;Nombres;Apellidos;Programa", "17;Íñigo;Peña;biologia", "18;Zoë;Ruiz;Física")
     path.write_text("\r\n".join(rows), encoding="cp1252")
+    arguments = "chat", "person", "add", "--list", path, "--dir", campus, "-o", "json"
+    assert "-o json --encoding windows-1252" in aulario(*arguments).stderr
     for _ in range(2):
-        add_result = aulario("chat", "person", "add", "--list", path, "--dir", campus, "-o", "json")
+        add_result = aulario(*arguments, "--encoding", "windows-1252")
         assert add_result.returncode == 0, add_result.stderr
         assert [record["person"] for record in json_lines(add_result.stdout)] == ["Íñigo Peña", "Zoë Ruiz"]
     show_result = aulario("chat", "person", "show", "Íñigo Peña", "--dir", campus)

@@ -267,12 +267,42 @@ def preview_body(system, content, content_type):
         ("Łódź", "utf-8", "text/plain; charset=windows-1250"),
         ("Łódź", "utf-16", "text/csv; charset=windows-1250"),
         ("L’été", "cp1252", "text/csv; charset=ISO-8859-1"),
-        ("Música", "cp1252", "text/csv; charset=utf-8"),
-        ("Música", "cp1252", "text/csv; charset=binary"),
+        ("Música", "utf-8", "text/csv; charset=binary"),
     ],
 )
 def test_file_is_read_as_clients_send_it(system, name, encoding, content_type):
     assert preview_body(system, f"Course,Hours\n{name},Mo 8-10\n".encode(encoding), content_type) == name
+
+
+@pytest.mark.parametrize(
+    ("content_type", "cause"),
+    [
+        ("text/csv", "line 2: the text is not UTF-8"),
+        ("text/csv; charset=utf-8", "line 2: the text is not valid utf-8"),
+        ("text/csv; charset=binary", "unknown text encoding binary"),
+    ],
+)
+def test_file_that_is_not_unicode_needs_its_charset(system, content_type, cause):
+    detail = preview_body(system, "Course,Hours\nMúsica,Mo 8-10\n".encode("cp1252"), content_type)
+    assert f"{cause}: save the file as XLSX or CSV UTF-8, or state its encoding" in detail
+
+
+@pytest.mark.parametrize("front_end", ["directory", "url"])
+def test_python_client_states_an_encoding(system, front_end):
+    system.file.write_text("Course,Hours\nŁódź,Mo 8-10\n", encoding="cp1250")
+    assert "line 2: the text is not UTF-8" in system.send_file(front_end, faculty=1)
+    assert system.send_file(front_end, faculty=1, encoding="cp1250") == {"Łódź": "new"}
+
+
+def test_commands_read_and_write_the_stated_encoding(system, api):
+    system.file.write_text("Course,Hours\nBiología,Mo 8-10\n", encoding="mac-roman")
+    options = "--faculty", "1", "--term", system.writer.term, "--dir", api.directory
+    for arguments in (("import", system.file, "--yes"), ("allocations", "--into", system.file)):
+        assert "macintosh: Biología" in run_aulario(*arguments, *options).stderr
+        command = [sys.executable, "-m", "ops.cli", *arguments, *options, "--encoding", "macintosh"]
+        output = subprocess.run(command, capture_output=True, check=True).stdout
+    assert output.decode("mac-roman").splitlines()[1].startswith("Biología,Mo 8-10,A-")
+    assert [name for name, _ in system.bookings()] == ["Biología"]
 
 
 def test_charset_leaves_a_workbook_alone_and_other_bodies_are_named(system):

@@ -111,7 +111,7 @@ class UserSession:
     def run(self) -> None:
         self._directory.mkdir()
         shutil.copy(REPOSITORY / "docs/examples/rooms.csv", self._directory)
-        (self._directory / "sections.csv").write_text(SECTIONS, encoding="cp1252")  # as Excel saves it
+        (self._directory / "sections.csv").write_text(SECTIONS, encoding="utf-8-sig")  # as Excel saves it
         self._command(shlex.join(["-c", IMPORT_EVERYTHING]), program="python")
         with self._cluster("cluster", "--chat", "--guests", "--pattern", "both") as is_ready:
             if is_ready:

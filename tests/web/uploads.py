@@ -8,7 +8,7 @@ ROOMS = "Salas 2026\n\nEdificio;Aula;Tipo;Puestos\nNorte;101;Salón;40\nNorte;10
 def preview_rooms(page, term, text):
     page.goto("/periodos")
     page.fill("#periodo", term)
-    page.upload("#archivo", Upload("aulas.csv", text.encode("windows-1252")))
+    page.upload("#archivo", Upload("aulas.csv", text.encode("utf-8")))
     page.click("Vista previa")
 
 

@@ -25,6 +25,7 @@ from ops.commands.chat.command_helpers import (
     run_chat_coroutine,
     send_to_group_manager,
 )
+from ops.commands.terminal.encoding_option import encoding_advice, encoding_option
 from ops.commands.terminal.options import directory_option
 from ops.commands.terminal.output import output_option, print_rows
 from ops.errors import REFUSED, OperationError
@@ -173,6 +174,7 @@ def person() -> None:
 @click.option(
     "--list", "file", type=click.File("rb"), metavar="FILE", help="CSV file or spreadsheet of people; - reads stdin."
 )
+@encoding_option
 @click.option("--group", "groups", multiple=True, help=f"A group to join in addition to {NOTICES}. Repeatable.")
 @click.option(
     "--same-name",
@@ -186,6 +188,7 @@ def person() -> None:
 def add_people_to_chat(
     name: str | None,
     file: BinaryIO | None,
+    encoding: str | None,
     groups: tuple[str, ...],
     same_name: str | None,
     role: str,
@@ -208,7 +211,7 @@ def add_people_to_chat(
         existing_names = {
             principal.name for principal in list_people_with_keys(locate_chat(directory)) if principal.kind == role
         }
-        groups_by_person |= _read_people_file(file, same_name, existing_names)
+        groups_by_person |= _read_people_file(file, encoding, same_name, existing_names)
     if name is not None:
         groups_by_person[name] = ()
     if not groups_by_person:
@@ -231,7 +234,7 @@ def add_people_to_chat(
 
 
 def _read_people_file(
-    file: BinaryIO, same_name: str | None, existing_names: Container[str]
+    file: BinaryIO, encoding: str | None, same_name: str | None, existing_names: Container[str]
 ) -> Mapping[str, Sequence[str]]:
     """Read a file of people and return their groups by name. Exits if the file or any name is invalid."""
     merged_names: list[str] = []
@@ -247,8 +250,10 @@ def _read_people_file(
         return True
 
     try:
-        people = read_people(read_content(file), is_same_person, existing_names)
-    except (InvalidImportFile, UnknownNameColumn) as error:
+        people = read_people(read_content(file), is_same_person, existing_names, encoding=encoding)
+    except InvalidImportFile as error:
+        raise OperationError(f"{file.name}: {printable_text(str(error))}{encoding_advice(error)}", REFUSED) from None
+    except UnknownNameColumn as error:
         raise OperationError(f"{file.name}: {printable_text(str(error))}", REFUSED) from None
     for principal in people:
         parse_person_name(principal)

@@ -46,7 +46,12 @@ lazy from nodes.transport.authorization import REQUESTS
 lazy from nodes.transport.listener_names import HEARTBEATS, WITNESS
 lazy from ops.cluster.systemd_units import describe_installation, write_units
 lazy from ops.commands.machines.new_cluster import create_bundles
-lazy from ops.config.catalog_file import cell_format_note, configured_catalog, describe_reserved_rooms_column
+lazy from ops.config.catalog_file import (
+    catalog_encoding_note,
+    cell_format_note,
+    configured_catalog,
+    describe_reserved_rooms_column,
+)
 lazy from ops.log.subprocess_reader import call_in_child_process
 
 
@@ -220,7 +225,12 @@ def validate(directory: Path, config_file: Path | None) -> None:
     path = config_path(directory.absolute()) if config_file is None else config_file
     for note in filter(
         None,
-        (describe_reserved_rooms_column(config), cell_format_note(config), unused_profile_warning(path, os.environ)),
+        (
+            describe_reserved_rooms_column(config),
+            cell_format_note(config),
+            catalog_encoding_note(config),
+            unused_profile_warning(path, os.environ),
+        ),
     ):
         click.echo(note, err=True)
     if has_no_settings(path):

@@ -14,6 +14,7 @@ from ops.commands.log.options import at_option, log_options
 from ops.commands.log.queries import listed_history, longest_history, open_log_source
 from ops.commands.rooms.options.meeting_times import print_notes
 from ops.commands.terminal.confirmation import ask_confirmation, yes_option
+from ops.commands.terminal.encoding_option import encoding_advice, encoding_option
 from ops.commands.terminal.options import cluster_options
 from ops.commands.terminal.output import output_option, print_rows
 from ops.commands.terminal.progress import progress_reporter
@@ -31,6 +32,7 @@ from ops.text.formatting import format_count, printable_text
 from ops.text.output_formats import CSV, JSON, TABLE
 from projections.rooms.directory.events import ErasureOrdered, PersonRemoved
 from projections.rooms.domain.accounts import account_of
+lazy from ops.lists.files.diagnostics import InvalidImportFile
 lazy from ops.services.erasure.order import plan_erasures, require_erasable_configuration
 lazy from ops.services.erasure.people_file import read_people
 lazy from ops.services.erasure.preview import ErasurePreview, preview_erasure
@@ -157,6 +159,7 @@ def remove(account: str, keep_created: bool, key: Principal, cluster: ClusterOpt
 @click.argument("account", type=_parse_account, required=False)
 @click.option("--name", "names", multiple=True, metavar="TEXT", help="Also erase this name. Repeat for each spelling.")
 @click.option("--file", type=click.File("rb"), help="A CSV file or workbook with an account and a name in each row.")
+@encoding_option
 @yes_option
 @_key_option
 @cluster_options
@@ -164,6 +167,7 @@ def erase(
     account: str | None,
     names: tuple[str, ...],
     file: IO[bytes] | None,
+    encoding: str | None,
     yes: bool,
     key: Principal,
     cluster: ClusterOptions,
@@ -183,7 +187,7 @@ def erase(
     config = cluster.load_configuration()
     actor = Actor.with_key(key)
     role = actor.operator_role()
-    leavers = read_people(file) if file else {account or "": list(names)}
+    leavers = _read_leavers(file, encoding) if file else {account or "": list(names)}
     orders = plan_erasures(longest_history(cluster).directory, leavers)
     for leaver in leavers:
         require_erasable_configuration(config, cluster.config_file or config_path(cluster.directory), leaver)
@@ -199,6 +203,13 @@ def erase(
         seqs.append(send_directory_change(config, order, role, f"order the erasure of {order.account}"))
         click.echo(f"Removed {order.account}, and logged erasure order {seqs[-1]}.")
     echo(f"Next: stop the cluster, run `aulario erase {max(seqs)}` on every machine, and start the cluster.")
+
+
+def _read_leavers(file: IO[bytes], encoding: str | None) -> dict[str, list[str]]:
+    try:
+        return read_people(file, encoding)
+    except InvalidImportFile as error:
+        raise OperationError(f"{file.name}: {error}{encoding_advice(error)}", USAGE) from None
 
 
 def _print_erasure_preview(orders: Sequence[ErasureOrdered], preview: ErasurePreview) -> None:

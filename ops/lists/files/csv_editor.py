@@ -1,25 +1,20 @@
 """Set cells in a CSV file without changing the rest of its text."""
 
 import re
-from codecs import BOM_UTF8, BOM_UTF16_BE, BOM_UTF16_LE
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from ops.lists.files.tables import WESTERN, decode_windows_1252
-
 _BOM: Final = "\ufeff"
-_ENCODINGS: Final = {BOM_UTF8: "utf-8", BOM_UTF16_LE: "utf-16-le", BOM_UTF16_BE: "utf-16-be"}
 _LINE_END: Final = re.compile(r"\r\n|\r|\n")
 
 
-def edit_csv(data: bytes, separator: str, cells: Mapping[int, Mapping[int, str]]) -> tuple[bytes, bool]:
+def edit_csv(data: bytes, codec: str, separator: str, cells: Mapping[int, Mapping[int, str]]) -> tuple[bytes, bool]:
     """Return the file with `cells` set, by line number and column index, and whether its encoding is unchanged.
 
-    If the encoding cannot hold the new text, the result is UTF-8 with a byte order mark, which spreadsheets need in
-    order to recognize it.
+    If the encoding cannot hold the new text, or an ASCII file stops being one, the result is UTF-8 with a byte order
+    mark, which spreadsheets need in order to recognize it.
     """
-    encoding = _detect_encoding(data)
-    text = data.decode(encoding)
+    text = data.decode(codec)
     parts = [_BOM] if text.startswith(_BOM) else []
     line = 1
     for fields, end in _split_raw_records(text.removeprefix(_BOM), separator):
@@ -30,23 +25,12 @@ def edit_csv(data: bytes, separator: str, cells: Mapping[int, Mapping[int, str]]
         parts += separator.join(fields), end
         line += lines
     edited = "".join(parts)
+    if codec == "utf-8" and data.isascii() and not edited.isascii():
+        return (_BOM + edited).encode(), True
     try:
-        encoded_bytes = edited.encode(encoding)
-        if encoding != WESTERN or decode_windows_1252(encoded_bytes) is not None:
-            return encoded_bytes, True
+        return edited.encode(codec), True
     except UnicodeEncodeError:
-        pass
-    return (_BOM + edited).encode(), encoding == "ascii"
-
-
-def _detect_encoding(data: bytes) -> str:
-    for byte_order_mark, encoding in _ENCODINGS.items():
-        if data.startswith(byte_order_mark):
-            return encoding
-    try:
-        return "ascii" if data.decode().isascii() else "utf-8"
-    except UnicodeDecodeError:
-        return WESTERN
+        return (_BOM + edited).encode(), False
 
 
 def _split_raw_records(text: str, separator: str) -> Iterator[tuple[list[str], str]]:

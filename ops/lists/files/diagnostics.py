@@ -40,7 +40,6 @@ class InvalidImportFile(ValueError):
 
     table: How the columns were read, if choosing other roles may help.
     missing_roles: The usual roles that none of those columns has.
-    first_non_utf8_line: The first line that is not UTF-8, if any. The guessed encoding may be the cause of the error.
     sheets: The sheets that were not read.
     similar_sheets: Those of them that have the same columns as the sheet that was read.
     """
@@ -50,7 +49,6 @@ class InvalidImportFile(ValueError):
         self.diagnostic = diagnostic
         self.table: Any = None  # a `ColumnTable`, which this layer may not import
         self.missing_roles: Sequence[str] = ()
-        self.first_non_utf8_line: int | None = None
         self.sheets: Sequence[str] = ()
         self.similar_sheets: Sequence[str] = ()
 

@@ -1,24 +1,17 @@
-"""Decode a file into rows: a spreadsheet, or delimited text in any common encoding.
+"""Decode a file into rows: a spreadsheet, or delimited text."""
 
-Spreadsheet programs save CSV files in the local code page without recording which one, so the encoding of text that is
-not UTF-8 is detected.
-"""
-
-import codecs
 import csv
 import re
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import suppress
 from hashlib import sha256
 from typing import IO, Final, NamedTuple
 
-lazy from chardet import detect_all
-
 from es.name_validation import without_invisible
-from nodes.config.text_encoding import decode_text, error_line_number
+from nodes.config.text_encoding import decode_text
 from ops.diagnostic import Diagnostic
 from ops.lists.files.diagnostics import InvalidImportFile
+from ops.lists.files.encodings import WINDOWS_1252, decode_table_text, find_codec
 from ops.lists.files.workbook import NUMBER, ROWS_MAX, TABLE_ROWS_MAX, SheetRow, read_sheets
 
 FILE_MB_MAX: Final = 100
@@ -36,41 +29,6 @@ _LINES_MAX: Final = 2_000_000
 
 _ROW_CHARS_MAX: Final = 1_000_000
 
-WESTERN: Final = "cp1252"
-"""Windows-1252, the code page of Western Europe and the Americas."""
-
-_CONFIDENCE_RATIO_MIN: Final = 0.85
-"""The minimum ratio of chardet's confidence in Windows-1252 to its confidence in the best candidate.
-
-A higher value rejects three-row Spanish files; a lower one misreads Croatian and Lithuanian files.
-"""
-
-_OTHER_CODE_PAGES: Final = (
-    "cp1250", "cp1251", "cp1253", "cp1254", "cp1255", "cp1256", "cp1257", "cp874", "gb18030", "big5", "cp932", "cp949",
-    "mac-roman", "cp850",
-)  # fmt: skip
-_SAFE_CHARACTERS: Final = re.compile(
-    r"(?<![^\x00-\x7f])"
-    r"(?:[áéíóúüöäßçÁÉÍÓÚÜÖÄÇ‘’“”–—·«»°´]|(?<=m)²|[ñÑ](?=[aeiouAEIOUáéíóúÁÉÍÓÚ])|[ºª](?![a-z]))"
-    r"(?![^\x00-\x7fáéíóúÁÉÍÓÚ])"
-)
-"""Non-ASCII characters that are safe to read as Windows-1252.
-
-The Central European code page either encodes them identically or uses the same bytes for letters that do not occur in
-these positions. Runs of such characters do not match, because they may be Greek or Chinese.
-"""
-
-_UNSAFE_CHARACTER: Final = re.compile(rf"(?=[^\x00-\x7f])(?!{_SAFE_CHARACTERS.pattern})")
-
-_FOREIGN: Final = re.compile(
-    r"[£¥¯¢¤¦¬][^\W\d_]|[^\W\d_]{2}[£¥¿¹²³ºª][^\W\d_]|[a-zà-ÿ][ŒŸ]|[a-z][aeiou]º|\bª[a-z]|"
-    r"[ãÃ](?![eiosEIOS\W\d_]|$)|þ(?![aeiouyáéíóúýöærvj])|[aeiou]þ[aeiou]"
-)
-"""Character sequences that occur in no Western language but that chardet misses in short files.
-
-Examples: `£ódŸ`, `Braºov`, `Bacãu`, `Güneþ`.
-"""
-
 _ESCAPED: Final = re.compile(r"""'(?P<formula>'*\s*[-=+@\uff1d\uff0b\uff0d\uff20].*)|="(?P<text>[^"]*)\"""", re.DOTALL)
 """Text that was protected from spreadsheets: `'-1.05`, as Aulario writes it, or `="01"`, as other programs do."""
 
@@ -79,26 +37,6 @@ _LINE: Final = re.compile(r"[^\r\n]*(?:\r\n?|\n)|[^\r\n]+")
 SEPARATORS: Final = (",", ";", "\t")
 _SPREADSHEET_MAGIC: Final = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
 """The magic bytes of XLSX, XLSB and ODS files (ZIP) and of XLS files (OLE)."""
-
-
-def decode_windows_1252(data: bytes) -> str | None:
-    """Decode `data` as Windows-1252, or return None if another code page is more likely.
-
-    For example, bytes that decode to `£ódŸ` were written as `Łódź`.
-    """
-    try:
-        text = data.decode(WESTERN)
-    except UnicodeDecodeError:
-        return None
-    if _FOREIGN.search(text):
-        return None
-    if not _UNSAFE_CHARACTER.search(text):
-        return text
-    guesses = detect_all(
-        data, ignore_threshold=True, include_encodings=(WESTERN, *_OTHER_CODE_PAGES), compat_names=False
-    )
-    confidence = {guess["encoding"]: guess["confidence"] for guess in guesses}
-    return text if confidence.get(WESTERN, 0) >= _CONFIDENCE_RATIO_MIN * max(confidence.values()) else None
 
 
 class RowMeaning(NamedTuple):
@@ -194,13 +132,14 @@ class Table(NamedTuple):
 class DecodedFile(NamedTuple):
     """The candidate tables of a file: one per sheet for a spreadsheet, or one per separator for a text file.
 
-    `first_non_utf8_line` is the first line that is not UTF-8, if the encoding had to be guessed. `sha256` is the hash
-    of the file's bytes before any conversion; it is empty if the tables did not come from a file.
+    `sha256` is the hash of the file's bytes; it is empty if the tables did not come from a file. `codec` is that of a
+    text file. `notes` say whether a stated encoding was used.
     """
 
     tables: Sequence[Table]
-    first_non_utf8_line: int | None = None
     sha256: str = ""
+    codec: str = "utf-8"
+    notes: Sequence[Diagnostic] = ()
 
 
 def read_content(file: IO[bytes]) -> bytes:
@@ -218,16 +157,15 @@ def read_candidate_tables(
     verbatim: bool = False,
     text_rows_max: int = TABLE_ROWS_MAX,
     allows_one_column: bool = False,
-    charset: str = "",
+    encoding: str | None = None,
 ) -> DecodedFile:
     """Return the candidate tables of a file, or raise `InvalidImportFile`.
 
     With `verbatim`, cells are read as stored: escapes are kept, number formats are ignored and error cells are empty.
-    The table of a text file is truncated if it has more than `text_rows_max` rows. `charset` is the encoding that the
-    file's sender declared.
+    The table of a text file is truncated if it has more than `text_rows_max` rows. `encoding` is the one that the user
+    states for text that is not Unicode.
     """
     file_sha256 = sha256(data).hexdigest()
-    data = _convert_to_utf8(data, charset)
     if not data.strip(b"\0\t\r\n ,;\xef\xbb\xbf"):
         raise InvalidImportFile(Diagnostic("empty"))
     if data.startswith(_SPREADSHEET_MAGIC):
@@ -235,8 +173,8 @@ def read_candidate_tables(
         sheets = [convert(rows, name) for name, rows in read_sheets(data) if rows]
         if not sheets:
             raise InvalidImportFile(Diagnostic("empty"))
-        return DecodedFile(sheets, sha256=file_sha256)
-    text, first_non_utf8_line = _decode(data)
+        return DecodedFile(sheets, file_sha256, notes=_encoding_notes(encoding, "utf-8"))
+    text, codec = decode_table_text(data, encoding)
     if text.lstrip().startswith("<"):
         raise InvalidImportFile(Diagnostic("markup"))
     if text.lstrip()[:15].upper() == "BEGIN:VCALENDAR":
@@ -249,40 +187,28 @@ def read_candidate_tables(
     tables = [_parse_delimited(text, separator, clean, text_rows_max) for separator in SEPARATORS]
     if not any(table.regular_row_count for table in tables):
         raise InvalidImportFile(Diagnostic("no_table"))
-    return DecodedFile(tables, first_non_utf8_line, file_sha256)
+    return DecodedFile(tables, file_sha256, codec, _encoding_notes(encoding, codec))
 
 
-def _convert_to_utf8(data: bytes, charset: str) -> bytes:
-    """Convert text from the charset that its sender declared, unless its bytes show another encoding.
+def _encoding_notes(encoding: str | None, used_codec: str) -> Sequence[Diagnostic]:
+    stated_codec = find_codec(encoding) if encoding else None
+    if encoding is None or stated_codec is None or stated_codec.startswith("utf"):
+        return ()
+    return (Diagnostic("encoding" if stated_codec == used_codec else "unused_encoding", (encoding,)),)
 
-    Many clients declare a charset regardless of the file, so one that is unknown or does not fit is ignored.
+
+def stored_file_encoding(data: bytes) -> str | None:
+    """Return the encoding of a stored file that records none: None for Unicode or a workbook, or else Windows-1252.
+
+    Releases up to 0.11.0 accepted that code page without recording it, in a configured catalog and in kept uploads.
     """
-    if not charset or data.startswith((*_SPREADSHEET_MAGIC, codecs.BOM_UTF8, codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        return data
-    with suppress(UnicodeDecodeError):
-        data.decode()
-        return data
+    if data.startswith(_SPREADSHEET_MAGIC):
+        return None
     try:
-        # As in browsers, Latin-1 means Windows-1252, which adds characters such as the euro sign.
-        return data.decode(WESTERN if codecs.lookup(charset).name == "iso8859-1" else charset).encode()
-    except LookupError, ValueError:
-        return data
-
-
-def _decode(data: bytes) -> tuple[str, int | None]:
-    """Return a file's text and its first line that is not UTF-8, if any.
-
-    Raise `InvalidImportFile` if the file appears to use a code page other than Windows-1252, since names would be
-    garbled.
-    """
-    try:
-        return decode_text(data), None
-    except UnicodeDecodeError as error:
-        line = error_line_number(error)
-    text = decode_windows_1252(data)
-    if text is None:
-        raise InvalidImportFile(Diagnostic("code_page", (), (line,)))
-    return text, line
+        decode_text(data)
+    except UnicodeDecodeError:
+        return WINDOWS_1252
+    return None
 
 
 def iter_lines(text: str) -> Iterator[str]:

@@ -45,7 +45,7 @@ def with_result_columns(
     if selected_tables[0].sheet is None:
         index = original.tables.index(selected_tables[0])
         cells = _result_cells(source.tables[index], values, vocabulary, columns)
-        edited, is_same_encoding = edit_csv(data, SEPARATORS[index], cells)
+        edited, is_same_encoding = edit_csv(data, source.codec, SEPARATORS[index], cells)
         return FileCopy(edited, None if is_same_encoding else "utf-8")
     names = {table.sheet for table in selected_tables}
     edits = {

@@ -341,8 +341,7 @@ def find_table(
         notes.append(Diagnostic("sheets", (", ".join(selected_sheets), ", ".join(other_sheets))))
     if similar:
         notes.append(Diagnostic("similar_sheets", (", ".join(similar),)))
-    if source.first_non_utf8_line is not None:
-        notes.append(Diagnostic("encoding", (), (source.first_non_utf8_line,)))
+    notes += source.notes
     return replace(detected, notes=notes, sheets=selected_sheets, similar_sheets=similar)
 
 

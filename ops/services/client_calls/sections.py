@@ -30,6 +30,7 @@ class ImportCall(msgspec.Struct):
     cross_listed: bool = False
     spread: bool = False
     week_numbers: str | None = None
+    encoding: str | None = None
 
     def to_sections(self) -> SectionsToImport:
         fields = {name: getattr(self, name) for name in self.__struct_fields__ if name in SectionsToImport._fields}

@@ -7,7 +7,6 @@ from typing import IO, Final
 
 from es.name_validation import clean_text
 from ops.errors import USAGE, OperationError
-from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.files.tables import Row, read_candidate_tables, read_content
 from ops.lists.tables.cells import is_placeholder
 from ops.text.formatting import printable_text
@@ -38,12 +37,12 @@ _JOINED_NAME: Final = re.compile(r"(?<=\w)(?<!sur)(?=name\b)")
 _PERSON_DESCRIPTION: Final = re.compile(rf"^.*\b(?:{'|'.join(sorted(_ROLE_WORDS))}) ?\d* (?=.*\bnames?\b)")
 
 
-def read_people(file: IO[bytes]) -> dict[str, list[str]]:
-    """Return the names of each account in a table whose rows have an address and at most one name."""
-    try:
-        tables = read_candidate_tables(read_content(file), allows_one_column=True).tables
-    except InvalidImportFile as error:
-        raise OperationError(f"{file.name}: {error}", USAGE) from None
+def read_people(file: IO[bytes], encoding: str | None = None) -> dict[str, list[str]]:
+    """Return the names of each account in a table whose rows have an address and at most one name.
+
+    Raises InvalidImportFile if the file has no table, and OperationError if the table has other contents.
+    """
+    tables = read_candidate_tables(read_content(file), allows_one_column=True, encoding=encoding).tables
     if len(tables) > 1 and tables[0].sheet is not None:
         raise OperationError(f"{file.name} has several sheets; save only the one with the people to erase", USAGE)
     table = max(tables, key=lambda table: sum(any(map(account_of, row.cells)) for row in table.rows))

@@ -14,6 +14,7 @@ from ops.errors import UNREACHABLE
 from ops.lists.courses.named_rooms import RoomFinder
 from ops.lists.faculty_lookup import FacultyResolver
 from ops.lists.files.diagnostics import InvalidImportFile
+from ops.lists.files.encodings import UndecodableFile
 from ops.lists.files.tables import read_candidate_tables
 from ops.lists.request_import import RequestImport
 from ops.lists.times.week_numbering import WeekNumbering, parse_week_numbering
@@ -55,7 +56,7 @@ class SectionsToImport(NamedTuple):
     sheets: Sequence[str] = ()
     keep_rooms: bool = False
     cross_listed: bool = False
-    charset: str = ""
+    encoding: str | None = None
     spread: bool = False
     week_numbers: str | None = None
     release_limit: str | None = None
@@ -65,7 +66,7 @@ def check_sections(
     history: RequestHistory, config: ClusterConfig, actor: Actor, sections: SectionsToImport
 ) -> set[int]:
     """Return the faculties that a list may name. Raises Forbidden, InvalidInput or ImportRefused."""
-    for option in ("faculty", "sheets", "keep_rooms", "cross_listed"):
+    for option in ("faculty", "sheets", "keep_rooms", "cross_listed", "encoding"):
         if sections.file is None and getattr(sections, option):
             raise invalid_argument(option, "applies only to a file; omit it, or send a file instead of rows")
     _parse_week_numbers(sections)
@@ -218,9 +219,12 @@ def _read_file(reader: ListReader, config: ClusterConfig, actor: Actor, sections
     """Read a file with the kept answers. Raises Forbidden, or InvalidInput where `aulario import --yes` stops."""
     try:
         options = ReadOptions(sections.faculty, sheets=sections.sheets, week_numbers=_parse_week_numbers(sections))
-        source = read_candidate_tables(sections.file or b"", charset=sections.charset)
+        source = read_candidate_tables(sections.file or b"", encoding=sections.encoding)
         parsed_file = reader.read(source, config.faculty_names(), options, by_room=sections.keep_rooms)
         parsed_file = with_list_choices(parsed_file, cross_listed=sections.cross_listed, keep_rooms=sections.keep_rooms)
+    except UndecodableFile as cause:
+        remedy = "state its encoding, as in `Content-Type: text/csv; charset=windows-1252` or Python's `encoding`"
+        raise invalid_argument("file", f"{cause}, or {remedy}") from None
     except InvalidImportFile as cause:
         remedy = "give a faculty" if cause.diagnostic.code == "no_faculty" else "check the file with aulario import"
         raise invalid_argument("file", f"{cause}; {remedy}") from None

@@ -61,13 +61,14 @@ def copy_file_with_rooms(
     translate: Translations,
     describe: Callable[[Diagnostic], str] = str,
     *,
+    encoding: str | None = None,
     was_imported: bool = False,
 ) -> FileWithRooms:
     """Copy an import file and add the results of its rows. Raise `InvalidImportFile`.
 
     `describe` translates an import note. If this very file `was_imported`, its bookings show what its weeks count.
     """
-    source = read_candidate_tables(data)
+    source = read_candidate_tables(data, encoding=encoding)
     if was_imported:
         options = options._replace(week_numbers=find_booked_week_numbers(source, requests, faculties, options))
     readings = ListReadings(source, requests, faculties, options)

@@ -1,7 +1,8 @@
 """Store each term's latest import files in `web/lists/`, so that users can download them with their rooms.
 
-A stored file is one line of JSON that describes it, followed by the uploaded bytes. The file `KEY.import` beside it
-holds the id of its latest import, which is not known until sending has begun.
+A stored file is one line of JSON that describes it, followed by the uploaded bytes. The description ends with the
+encoding, unless the file is Unicode or a workbook. The file `KEY.import` beside it holds the id of its latest import,
+which is not known until sending has begun.
 """
 
 import json
@@ -16,6 +17,7 @@ from typing import Final, NamedTuple
 
 from nodes.keys.key_file import make_directory
 from ops.cluster.sign_in_codes import web_directory
+from ops.lists.files.tables import stored_file_encoding
 from ops.services.imports.list_reader import ReadOptions
 
 FILES_PER_TERM_MAX: Final = 20
@@ -30,6 +32,7 @@ class ImportFile(NamedTuple):
 
     data: bytes
     options: ReadOptions
+    encoding: str | None = None
 
 
 class StoredFile(NamedTuple):
@@ -61,7 +64,8 @@ class FileStore:
         if file.options.duration is None:  # so that earlier releases can read the description
             del stored_options["duration"]
         options = list(stored_options.values())
-        description = json.dumps([*identity, options], default=date.isoformat).encode()
+        encodings = [file.encoding] if file.encoding else []
+        description = json.dumps([*identity, options, *encodings], default=date.isoformat).encode()
         with _writing:
             make_directory(self._folder.parent, 0o700)
             make_directory(self._folder, 0o700)
@@ -99,12 +103,14 @@ class FileStore:
         path = self._folder / key
         try:
             with path.open("rb") as file:
-                term, name, faculty_ids, (faculty_id, columns, sheets, first, *others) = json.loads(file.readline())
+                term, name, faculty_ids, stored_options, *encodings = json.loads(file.readline())
                 data = file.read() if with_data else b""
+            faculty_id, columns, sheets, first, *others = stored_options
+            encoding = encodings[0] if encodings else stored_file_encoding(data)
             options = ReadOptions(faculty_id, columns, sheets, first and date.fromisoformat(first), *others)
             id_path = self._import_id_path(key)
             stored_us = path.stat().st_mtime_ns // 1_000
             import_id = id_path.read_text() if id_path.exists() else ""
-            return StoredFile(key, term, name, faculty_ids, stored_us, import_id), ImportFile(data, options)
+            return StoredFile(key, term, name, faculty_ids, stored_us, import_id), ImportFile(data, options, encoding)
         except OSError, ValueError, TypeError:
             return None

@@ -13,7 +13,7 @@ from tests.waiting import WITHIN_S
 pytestmark = pytest.mark.slow
 
 OPTIONAL_PACKAGES = {
-    "asyncio", "babel", "chardet", "cryptography", "icalendar", "jinja2", "markupsafe", "multiprocessing",
+    "asyncio", "babel", "cryptography", "icalendar", "jinja2", "markupsafe", "multiprocessing",
     "prometheus_client", "python_calamine", "rich", "starlette", "structlog", "uvicorn", "xlsxwriter",
 }  # fmt: skip
 NEVER_NEEDED = {*OPTIONAL_PACKAGES, "projections.rooms.planning"}

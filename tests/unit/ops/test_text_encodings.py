@@ -67,7 +67,6 @@ def test_concatenated_result_files_with_byte_order_marks_are_read(tmp_path: Path
         ("results.jsonl", "results.jsonl, line 2: not UTF-8"),
         ("saved.json", "saved.json: line 2: not UTF-8"),
         ("aulario.toml", "aulario.toml:2: invalid text encoding; save the file as UTF-8"),
-        ("rooms.csv", "rooms.csv:2: not UTF-8"),
     ],
 )
 def test_error_names_a_file_in_a_legacy_code_page(tmp_path: Path, name: str, message: str) -> None:

@@ -11,6 +11,7 @@ from nodes.process.preloading import import_and_freeze
 from ops.commands.rooms.imports.file_options import FileOptions
 from ops.commands.rooms.options.answer_options import answer_options
 from ops.commands.terminal.confirmation import yes_option
+from ops.commands.terminal.encoding_option import encoding_option
 from ops.commands.terminal.options import (
     DATE,
     FILE_THERE,
@@ -44,6 +45,7 @@ def _parse_release_limit(_context: click.Context, _option: click.Parameter, text
 @click.option("--term", type=NAME, help="The term (default: the current one).")
 @click.option("--from", "first", type=DATE, metavar="DATE", help="The term's first day, if it has none.")
 @click.option("--whole-term", is_flag=True, help="In a running term, include the days that are over.")
+@encoding_option
 @columns_option
 @click.option("--keep-columns", is_flag=True, help="Use these --columns for later lists too.")
 @answer_options(for_rooms=False)

@@ -43,3 +43,4 @@ class FileOptions(NamedTuple):
     release_limit: _Percentage | None = None
     spread: bool = False
     week_numbers: _WeekNumbers | None = None
+    encoding: str | None = None

@@ -256,7 +256,8 @@ def _read_request_file(
             source, faculties, read_options._replace(**other_options), answers, by_room=options.keep_rooms
         )
 
-    parsed_file = read_import_file(file, partial(new_faculties.read, read), ROLES, ask=not options.yes)
+    read_data = partial(new_faculties.read, read, encoding=options.encoding)
+    parsed_file = read_import_file(file, read_data, ROLES, ask=not options.yes)
     if options.again:
         parsed_file = parsed_file.with_all_rooms()
     return with_list_choices(parsed_file, cross_listed=options.cross_listed, keep_rooms=options.keep_rooms)

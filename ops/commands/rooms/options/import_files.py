@@ -14,6 +14,7 @@ from nodes.config.cluster import ConfigError, single_host_config
 from ops.commands.log.command_log import local_log
 from ops.commands.rooms.options.answer_options import answer_options
 from ops.commands.rooms.options.column_output import column_option_hint, print_column_table, print_option_hints
+from ops.commands.terminal.encoding_option import encoding_advice, encoding_option
 from ops.commands.terminal.options import columns_option, sheet_option
 from ops.commands.terminal.output import print_table
 from ops.commands.terminal.wrapping import echo
@@ -64,7 +65,7 @@ def room_list_options[Command: Callable[..., Any]](command: Command) -> Command:
         metavar="TYPE=KIND",
         help="Like --value for the column of types: classroom, lab, or - to skip.",
     )
-    return columns_option(answer_options(for_rooms=True)(sheet_option(kind_option(command))))
+    return encoding_option(columns_option(answer_options(for_rooms=True)(sheet_option(kind_option(command)))))
 
 
 def read_room_file(
@@ -93,6 +94,7 @@ def read_room_file(
 def pasteable_room_options(room_import: RoomImport, **options: Any) -> list[str]:
     """Return the options that read a file again as it was read with the values of `room_list_options`."""
     arguments = {
+        "--encoding": [] if options["encoding"] is None else [options["encoding"]],
         "--columns": [] if options["columns"] is None else [options["columns"]],
         "--column": [f"{name}={role}" for name, role in options["roles"]],
         "--value": [f"{column}:{value}={meaning}" for column, value, meaning in options["meanings"]],
@@ -148,8 +150,6 @@ def refuse_file(path: Path, error: InvalidImportFile, roles: Sequence[str] = ())
     `roles` are those that the command's `--column` takes, if it has that option.
     """
     message = f"{path}: {error}"
-    if error.first_non_utf8_line is not None:
-        message += f" (line {error.first_non_utf8_line} is not UTF-8)"
     if error.sheets:
         message += f"; other sheets, for --sheet: {', '.join(error.sheets)}"
     if error.table is not None:
@@ -163,7 +163,7 @@ def refuse_file(path: Path, error: InvalidImportFile, roles: Sequence[str] = ())
         message += f"; choose columns with {option}{_ALTERNATIVES.get(error.diagnostic.code, '')}"
     if error.similar_sheets:
         message += "; if each sheet is a faculty, add --all-sheets"
-    raise OperationError(printable_text(message), REFUSED) from None
+    raise OperationError(printable_text(message) + encoding_advice(error), REFUSED) from None
 
 
 def print_file_warnings(parsed_file: RoomImport | RequestImport) -> None:

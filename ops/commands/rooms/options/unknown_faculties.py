@@ -47,13 +47,15 @@ class FacultiesToAdd:
         self._offer = FacultyOffer((), {})
         self._is_offer_accepted = False
 
-    def read(self, read: Callable[..., RequestImport], data: bytes, **options: Any) -> RequestImport:
+    def read(
+        self, read: Callable[..., RequestImport], data: bytes, *, encoding: str | None, **options: Any
+    ) -> RequestImport:
         """Parse a file with `read`, including the rows of its unknown faculties if those are to be added.
 
         Raise OperationError if they were requested but cannot be added.
         """
         self.config = self._current_config
-        source = read_candidate_tables(data)
+        source = read_candidate_tables(data, encoding=encoding)
         parsed_file = read(source, faculties=self.config.faculty_names(), **options)
         unknown_names = parsed_file.unknown_faculties
         used_ids = self._used_faculty_ids() if unknown_names else []

@@ -10,6 +10,7 @@ from typing import Any, Final, NamedTuple
 import click
 
 from ops.commands.rooms.options.default_term import default_term, find_config_for_log
+from ops.commands.terminal.encoding_option import encoding_option
 from ops.commands.terminal.options import columns_option, duration_option, sheet_option, week_numbers_option
 from ops.config.cluster_options import ClusterOptions
 from ops.log.log_point import LogPoint
@@ -45,13 +46,14 @@ class WriteBackOptions(NamedTuple):
     first_day: date | None
     duration: int | None
     week_numbers: _WeekNumbers | None = None
+    encoding: str | None = None
 
     def check(self, allocation_filter: AllocationFilter, output: str) -> None:
         """Raise click.UsageError if the options contradict each other."""
         if self.path is None:
             if any(self):
                 raise click.UsageError(
-                    "--columns, --sheet, --all-sheets, --from, --duration and --week-numbers need --into"
+                    "--encoding, --columns, --sheet, --all-sheets, --from, --duration and --week-numbers need --into"
                 )
         elif (
             allocation_filter.program
@@ -87,7 +89,7 @@ def add_write_back_options[Command: Callable[..., Any]](command: Command) -> Com
     )
     wrapper: Any = update_wrapper(call_with_write_back_options, command)
     wrapper = first_day(duration_option(week_numbers_option(wrapper)))
-    return file(columns_option(sheet_option(wrapper)))  # type: ignore[no-any-return]
+    return file(encoding_option(columns_option(sheet_option(wrapper))))  # type: ignore[no-any-return]
 
 
 def print_file_with_rooms(
@@ -115,7 +117,9 @@ def print_file_with_rooms(
     try:
         with into.path.open("rb") as file:
             data = read_content(file)
-        result = copy_file_with_rooms(data, requests, faculties, options, get_translations("en"))
+        result = copy_file_with_rooms(
+            data, requests, faculties, options, get_translations("en"), encoding=into.encoding
+        )
     except InvalidImportFile as error:
         refuse_file(into.path, error)
     if sys.stdout.isatty() and result.copy.data.startswith(b"PK\x03\x04"):

@@ -61,6 +61,7 @@ async def import_sections(call: Call, parameters: ImportParameters, body: Sectio
     Needs `program:F/*` for each faculty in the list and, to amend requests, an operator or `faculty:F`. After a 503 the
     import continues; send the same list again for its result.
     A CSV file or workbook is treated as by `aulario import --yes`. Repeat `sheet` for several sheets, or give `*`.
+    A CSV file that is not Unicode needs a `charset` in its content type.
     """
     content_type = parse_content_type(call.request.headers.get("content-type", ""))
     sections = SectionsToImport(
@@ -78,7 +79,7 @@ async def import_sections(call: Call, parameters: ImportParameters, body: Sectio
         cross_listed=parameters.cross_listed,
         spread=parameters.spread,
         week_numbers=parameters.week_numbers,
-        charset=content_type.get_content_charset("") if isinstance(body, bytes) else "",
+        encoding=content_type.get_content_charset() if isinstance(body, bytes) else None,
     )
     return await run_import(call, sections, is_preview=parameters.plan)
 

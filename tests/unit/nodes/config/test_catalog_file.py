@@ -8,7 +8,13 @@ from types import SimpleNamespace
 import pytest
 
 from nodes.config.file import load
-from ops.config.catalog_file import cell_format_note, create_configured_machine, format_catalog_csv, load_catalog
+from ops.config.catalog_file import (
+    catalog_encoding_note,
+    cell_format_note,
+    create_configured_machine,
+    format_catalog_csv,
+    load_catalog,
+)
 from ops.lists.rooms import read_rooms
 from tests.unit.ops.lists.files import workbook
 
@@ -20,6 +26,15 @@ def test_byte_order_mark_is_not_part_of_the_first_column(tmp_path: Path, encodin
     path = tmp_path / "rooms.csv"
     path.write_text(ROWS, encoding=encoding)
     assert [room.id for room in load_catalog(path).rooms] == ["B01-C01", "B01-L01"]
+
+
+@pytest.mark.parametrize(("encoding", "has_note"), [("utf-8", False), ("cp1252", True)])
+def test_catalog_that_is_not_unicode_is_read_as_windows_1252(tmp_path: Path, encoding: str, has_note: bool) -> None:
+    (tmp_path / "rooms.csv").write_text("id,seats\nSalón – 1,40\n", encoding=encoding)
+    (tmp_path / "aulario.toml").write_text('catalog = "rooms.csv"\n')
+    config = load(tmp_path / "aulario.toml", {}, {})
+    assert [room.id for room in load_catalog(config.catalog).rooms] == ["Salón – 1"]
+    assert ("is read as Windows-1252" in (catalog_encoding_note(config) or "")) == has_note
 
 
 def test_imported_room_list_round_trips_through_the_catalog_file(tmp_path: Path) -> None:

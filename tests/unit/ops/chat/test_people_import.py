@@ -22,7 +22,7 @@ from ops.lists.files.diagnostics import InvalidImportFile
 def test_people_and_their_groups_are_read_from_a_csv_file(
     text: str, people: dict[str, list[str]], encoding: str
 ) -> None:
-    assert read_people(text.encode(encoding)) == people
+    assert read_people(text.encode(encoding), encoding="cp1252") == people
 
 
 def test_an_empty_file_is_refused() -> None:
@@ -99,5 +99,5 @@ def test_non_interactive_import_merges_rows_with_the_same_name(tmp_path, monkeyp
     path.write_text("Name,Group\nAna,Law\nAna,Art\n")
     monkeypatch.setattr("sys.stdin", io.StringIO())
     with path.open("rb") as file:
-        assert _read_people_file(file, same_name, ()) == {"Ana": ["Law", "Art"]}
+        assert _read_people_file(file, None, same_name, ()) == {"Ana": ["Law", "Art"]}
     assert ("Ana is on lines 2, 3" in capsys.readouterr().err) is warns

@@ -38,42 +38,9 @@ def codes(result: RoomImport) -> tuple[list[str], list[str]]:
     return [remark.code for remark in result.notes], [remark.code for remark in result.problems]
 
 
-@pytest.mark.parametrize(
-    ("separator", "encoding"), [*product([",", ";", "\t"], ["utf-8", "utf-8-sig", "utf-16", "cp1252"])]
-)
+@pytest.mark.parametrize(("separator", "encoding"), [*product([",", ";", "\t"], ["utf-8", "utf-8-sig", "utf-16"])])
 def test_separator_and_encoding_are_recognised(separator: str, encoding: str) -> None:
-    result = read_rooms(text(ROWS, separator).encode(encoding))
-    assert result.rooms == ROOMS
-    assert ("encoding" in codes(result)[0]) == (encoding == "cp1252")
-
-
-@pytest.mark.parametrize(
-    ("names", "code_page"),
-    [
-        ("Łódź 1", "cp1250"), ("Poznań", "cp1250"), ("Učebna č. 3", "cp1250"), ("Clădire Braşov", "cp1250"),
-        ("Előadó 2", "cp1250"), ("Güneş Derslik,İnşaat,Fırat Amfisi", "cp1254"), ("Vilniaus rūmai,Šiaurė", "cp1257"),
-        ("Αίθουσα 1", "cp1253"), ("Аудитория 5", "cp1251"), ("教室101", "gb18030"), ("講義室", "cp932"),
-    ],
-)  # fmt: skip
-def test_non_western_code_page_is_rejected(names: str, code_page: str) -> None:
-    rows = "".join(f"{name};Aula;30\n" for name in names.split(","))
-    message = r"^line 2: the encoding is neither UTF-8 nor .*: save the file as XLSX or as CSV UTF-8"
-    with pytest.raises(InvalidImportFile, match=message):
-        read_rooms(f"Sala;Tipo;Cupo\n{rows}".encode(code_page))
-
-
-@pytest.mark.parametrize(
-    "names",
-    [
-        "Salón Ñuñoa", "DISEÑO", "Nº 5,1ª planta,Aula Mª José", "Prédio São João,Câmara,Informação,Irmã Dulce,Três",
-        "Hörsaal Süd,Große Aula", "Amphithéâtre,Bibliothèque,Rez-de-chaussée", "Aula Libertà,Città", "Muñoz – «B»",
-        "Rød sal,Læsesal,Grøn sal,Møderum", "Física,Química", "Edifici Jaume I – Col·legi,Pràctiques",
-    ],
-)  # fmt: skip
-def test_western_names_are_read_from_windows_1252(names: str) -> None:
-    rows = "".join(f"{name};Aula;30\n" for name in names.split(","))
-    result = read_rooms(f"Sala;Tipo;Cupo\n{rows}".encode("cp1252"))
-    assert [room.id for room in result.rooms] == names.split(",")
+    assert read_rooms(text(ROWS, separator).encode(encoding)).rooms == ROOMS
 
 
 @pytest.mark.parametrize(

@@ -26,7 +26,7 @@ def test_long_text_file_takes_little_more_memory_than_its_text():
     tracemalloc.start()
     try:
         with pytest.raises(InvalidImportFile, match="more than 30000 rows"):
-            read_rooms(data)
+            read_rooms(data, encoding="cp1252")
         assert tracemalloc.get_traced_memory()[1] < 20_000_000  # all its rows would take over 60 MB
     finally:
         tracemalloc.stop()

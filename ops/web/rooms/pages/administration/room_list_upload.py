@@ -60,6 +60,7 @@ def build_routes(
             room_import = await run_in_threadpool(
                 read_rooms,
                 file.data,
+                encoding=file.encoding,
                 columns=file.columns,
                 sheets=file.sheets,
                 faculties=config.faculty_names(),

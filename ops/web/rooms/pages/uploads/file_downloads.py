@@ -60,6 +60,7 @@ def build_routes(config: ClusterConfig, follower: LogFollower, store: FileStore)
                 file.options,
                 translate,
                 lambda diagnostic: diagnostics_in_words([diagnostic], translate)[0],
+                encoding=file.encoding,
                 was_imported=True,
             )
         except InvalidImportFile as error:

@@ -1,6 +1,6 @@
-"""The page on which the user chooses the columns and sheets of an uploaded file, without uploading it again.
+"""The pages on which the user chooses the encoding, columns and sheets of a file, without uploading it again.
 
-Its form posts to the same address as the upload form, with the key of the stored file in place of the file.
+Their forms post to the same address as the upload form, with the key of the stored file in place of the file.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -14,12 +14,14 @@ from starlette.responses import Response
 from ops.lists.answers.meanings import REQUEST_MEANINGS, ROOM_MEANINGS, Answers
 from ops.lists.answers.summary import ColumnTable
 from ops.lists.files.diagnostics import InvalidImportFile
+from ops.lists.files.encodings import UndecodableFile
 from ops.lists.request_import import RequestImport
 from ops.lists.request_rows import ROLES
 from ops.lists.rooms import RoomImport
 from ops.lists.tables.cells import parse_whole_number
 from ops.lists.tables.columns import ROOMS
 from ops.lists.tables.table_detection import ALL_SHEETS
+from ops.text.formatting import printable_text
 from ops.times.durations import DURATION_MINUTES_MAX
 from ops.web.actions.uploads import FileReview, Uploads
 from ops.web.rooms.pages.uploads.import_values import ANSWER_FIELDS, FileKind, build_column_form, read_answers
@@ -30,7 +32,7 @@ from ops.web.views.localization import import_error_in_words, sheet_names_from_f
 FILES_MAX: Final = 20
 """The number of entries that each upload form keeps in memory. Entries for the same upload share its content."""
 
-_FILE_FIELDS: Final = ("archivo", "guardado", "columnas", "hojas", "hoja", *ANSWER_FIELDS)
+_FILE_FIELDS: Final = ("archivo", "guardado", "codificacion", "columnas", "hojas", "hoja", *ANSWER_FIELDS)
 """The form fields that describe the file. All others are options, which are carried from page to page."""
 
 ROOM_FILES: Final = FileKind("/periodos/lista", ROOMS.roles, ROOM_MEANINGS)
@@ -55,6 +57,7 @@ class UploadedFile(NamedTuple):
     lacks_ends: bool = False
     answers: Answers = Answers()
     earlier_answers: Answers = Answers()
+    encoding: str | None = None
 
     @property
     def default_duration_minutes(self) -> int | None:
@@ -97,10 +100,12 @@ class ColumnChooser:
         if "guardado" not in form:
             return None
         file = self._require_stored_file(request, str(form["guardado"]))
+        if "codificacion" in form:
+            file = file._replace(encoding=str(form["codificacion"]))
         sheets = list(map(str, form.getlist("hoja"))) or sheet_names_from_form(form)
         shown_sheets = file.table.selected_sheets[:1]
         if "hoja" in form and shown_sheets and shown_sheets[0] not in sheets:  # the choices were for another sheet
-            return UploadedFile(file.name, file.data, options, sheets=sheets)
+            return UploadedFile(file.name, file.data, options, sheets=sheets, encoding=file.encoding)
         answers = read_answers(form, file.answers, self._file_kind)
         return file._replace(options=options, sheets=sheets, answers=answers, earlier_answers=file.answers)
 
@@ -117,7 +122,9 @@ class ColumnChooser:
     def render_correctable_error(
         self, request: Request, file: UploadedFile, error: InvalidImportFile
     ) -> Response | None:
-        """Return the page with the error, or None if choosing columns or sheets cannot correct it."""
+        """Return the page with the error, or None if choosing an encoding, columns or sheets cannot correct it."""
+        if isinstance(error, UndecodableFile) and error.samples:
+            return self._render_encoding_page(request, file, error)
         if error.table is None:
             return None
         return self._render_page(
@@ -129,6 +136,18 @@ class ColumnChooser:
         if file is None:
             raise HTTPException(404, translations_for(request)("lists.gone"))
         return file
+
+    def _render_encoding_page(self, request: Request, file: UploadedFile, error: UndecodableFile) -> Response:
+        return render_template(
+            request,
+            "rooms/import_encoding.html",
+            400,
+            action=self._file_kind.path,
+            key=self._uploaded_files.store(file),
+            file=file,
+            error=import_error_in_words(error, translations_for(request)),
+            samples={encoding: printable_text(word) for encoding, word in error.samples.items()},
+        )
 
     def _render_page(self, request: Request, file: UploadedFile, error: InvalidImportFile | None = None) -> Response:
         translate = translations_for(request)

@@ -22,6 +22,7 @@ from ops.config.time_zone import today
 from ops.errors import OperationError
 from ops.lists.answers.meanings import Answers
 from ops.lists.files.diagnostics import InvalidImportFile
+from ops.lists.files.tables import read_candidate_tables
 from ops.lists.tables.columns import format_columns_option
 from ops.services.errors import Forbidden
 from ops.services.imports.bulk_submit import BulkSubmission
@@ -176,9 +177,10 @@ class _ImportPages:
         options = options._replace(week_numbers=WeekNumbersFields.of(file.options).numbering)
         earlier = self._uploads.get(str(fields.get("anterior")))
         choices = earlier.file_choices if earlier else PRESELECTED_CHOICES
-        read = partial(reader.read, file.data, options=options, answers=file.answers, by_room=choices.keeps_rooms)
         answer_error = None
         try:
+            source = await run_in_threadpool(read_candidate_tables, file.data, encoding=file.encoding)
+            read = partial(reader.read, source, options=options, answers=file.answers, by_room=choices.keeps_rooms)
             try:
                 parsed_file = await run_in_threadpool(read, faculties)
             except InvalidImportFile as error:
@@ -219,7 +221,7 @@ class _ImportPages:
             file_as_read=parsed_file,
             review=self.chooser.store_for_review(file, parsed_file),
             answer_error=answer_error,
-            file=ImportFile(file.data, options),
+            file=ImportFile(file.data, options, file.encoding),
         )
         if parsed_file.unknown_faculties:
             job.unknown_faculties = await run_in_threadpool(UnknownFaculties, self._config, self._follower, parsed_file)

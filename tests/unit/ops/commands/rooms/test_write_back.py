@@ -11,6 +11,7 @@ from python_calamine import CalamineWorkbook
 from xlsxwriter import Workbook
 
 from ops.lists.answers.meanings import Answers, parse_value_option
+from ops.lists.files.tables import read_candidate_tables
 from ops.lists.list_options import ListOptions, TermDetails
 from ops.lists.requests import read_list
 from ops.services.imports.list_reader import ReadOptions
@@ -31,11 +32,12 @@ HEADER = "Course,Section,Students,Hours\n"
 ALGEBRA = "Algebra,01,30,Mo We 8:00-10:00\n"
 
 
-def imported(campus, data, faculty_id=1, **options):
+def imported(campus, data, faculty_id=1, encoding=None, **options):
     """Send the requests of a file, and return their transaction ids."""
     data = data.encode() if isinstance(data, str) else data
     parsed_file = read_list(
-        data, ListOptions(TERM, FACULTIES, faculty_id=faculty_id, details=TermDetails(FALL), **options)
+        read_candidate_tables(data, encoding=encoding),
+        ListOptions(TERM, FACULTIES, faculty_id=faculty_id, details=TermDetails(FALL), **options),
     )
     for row in parsed_file.requests:
         send(campus, row.transaction_id, row.program, row.fit, row.faculty_id, row.classrooms)
@@ -48,10 +50,12 @@ def send(campus, transaction_id, program, fit, faculty_id=1, classrooms=1):
     campus.accept(transaction_id, faculty_id)
 
 
-def copy_of(campus, data, language="en", **options):
+def copy_of(campus, data, language="en", encoding=None, **options):
     data = data.encode() if isinstance(data, str) else data
     requests = TermRequests(campus.history, TERM)
-    return copy_file_with_rooms(data, requests, FACULTIES, ReadOptions(**options), get_translations(language)).copy
+    return copy_file_with_rooms(
+        data, requests, FACULTIES, ReadOptions(**options), get_translations(language), encoding=encoding
+    ).copy
 
 
 def results(campus, text, **options):
@@ -173,22 +177,31 @@ def test_requests_for_the_whole_week_list_all_their_rooms():
     assert results(campus, text) == [("A-1; A-2", ""), ("A-3", ""), ("", "skipped: this row is a total")]
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "cp1252", "utf-16"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "cp1252", "mac-roman", "utf-16"])
 def test_annotating_a_csv_file_preserves_its_text_and_adds_result_columns_once(encoding):
     lines = ["Año 2026", "", "Curso;Grupo;Horario;Notas", '"Física";="01";Lu 8-10;"a;\n""b"""', "Óptica;2;Ma 8-10"]
     added = ["", "", ";Aulario room;Aulario note", ";A-1;", ";;A-1;"]
     campus, data = FallCampus(40, 50), "\r\n".join(lines).encode(encoding)
-    imported(campus, data)
-    copy = copy_of(campus, data)
+    imported(campus, data, encoding=encoding)
+    copy = copy_of(campus, data, encoding=encoding)
     assert copy == ("\r\n".join(map(str.__add__, lines, added)).encode(encoding), None)
     campus.close("A-1", None)
-    assert copy_of(campus, copy.data).data.decode(encoding) == copy.data.decode(encoding).replace("A-1", "A-2")
+    second_copy = copy_of(campus, copy.data, encoding=encoding)
+    assert second_copy.data.decode(encoding) == copy.data.decode(encoding).replace("A-1", "A-2")
+
+
+@pytest.mark.parametrize(("stated", "written"), [("cp850", "cp850"), (None, "utf-8-sig")])
+def test_copy_of_an_ascii_file_has_the_stated_encoding(stated, written):
+    campus = FallCampus(40, name="Salón {}")
+    imported(campus, HEADER + ALGEBRA)
+    text = f"{HEADER.strip()},Aulario room,Aulario note\n{ALGEBRA.strip()},Salón 1,\n"
+    assert copy_of(campus, HEADER + ALGEBRA, encoding=stated) == (text.encode(written), None)
 
 
 def test_annotated_csv_escapes_formula_like_room_names_and_converts_to_utf8_if_needed():
     campus, data = FallCampus(40, name="=Ł{}"), (HEADER + "Física,01,30,Mo 8:00-10:00\n").encode("cp1252")
-    imported(campus, data)
-    copy = copy_of(campus, data)
+    imported(campus, data, encoding="cp1252")
+    copy = copy_of(campus, data, encoding="cp1252")
     assert copy.converted_to == "utf-8"
     assert copy.data.decode("utf-8-sig").endswith("Física,01,30,Mo 8:00-10:00,'=Ł1,\n")
     assert read_list(copy.data, ListOptions("next", FACULTIES, faculty_id=1)).requests[0].fit.wishes == ("=Ł1",)
@@ -285,7 +298,24 @@ def test_import_archive_keeps_a_duration_and_reads_files_stored_without_one(tmp_
     key = store.save("1", "exams.csv", {1}, ImportFile(b"a", ReadOptions(sheets=[], duration=90)))
     assert store.load(key)[1].options.duration == 90
     (tmp_path / "web" / "lists" / key).write_bytes(b'["1", "exams.csv", [1], [1, null, [], null, true]]\na')
-    assert store.load(key)[1] == (b"a", ReadOptions(1, sheets=[], apart=True))
+    assert store.load(key)[1] == (b"a", ReadOptions(1, sheets=[], apart=True), None)
+
+
+@pytest.mark.parametrize(
+    ("stored", "encoding"),
+    [
+        (b'["1", "a.csv", [1], [1, null, [], null, false]]\nM\xc3\xbasica', None),
+        (b'["1", "a.csv", [1], [1, null, [], null, false]]\nM\xfasica', "windows-1252"),
+        (b'["1", "a.csv", [1], [1, null, [], null, false], "macintosh"]\nM\x9csica', "macintosh"),
+    ],
+)
+def test_stored_list_opens_in_its_recorded_encoding_or_else_in_windows_1252(tmp_path, stored, encoding):
+    store = FileStore(tmp_path)
+    file = ImportFile(stored.partition(b"\n")[2], ReadOptions(1, sheets=[]), encoding)
+    key = store.save("1", "a.csv", {1}, file)
+    assert store.load(key)[1] == file
+    (tmp_path / "web" / "lists" / key).write_bytes(stored)
+    assert store.load(key)[1] == file
 
 
 @pytest.mark.parametrize("import_id", ["", "5f0c2a9e"])
@@ -297,7 +327,7 @@ def test_stored_list_opens_with_and_without_its_import_id(tmp_path, import_id):
         (folder / f"{key}.import").write_text(import_id)
     [listed] = FileStore(tmp_path).list_files()
     assert (listed.name, listed.import_id) == ("fall.csv", import_id)
-    assert FileStore(tmp_path).load(key) == (listed, (b"Course\nArt\n", ReadOptions(1, sheets=[])))
+    assert FileStore(tmp_path).load(key) == (listed, (b"Course\nArt\n", ReadOptions(1, sheets=[]), None))
 
 
 def test_import_archive_keeps_only_the_newest_files(tmp_path, monkeypatch):
@@ -308,7 +338,7 @@ def test_import_archive_keeps_only_the_newest_files(tmp_path, monkeypatch):
         key = store.save(term, name, {1}, ImportFile(b"a\nb", options))
     assert len(store.list_files()) == 3
     assert [file.term for file in store.list_files()].count("1") == 1
-    assert store.load(key)[1] == (b"a\nb", options)
+    assert store.load(key)[1] == (b"a\nb", options, None)
     store.save("3", "a", {1}, ImportFile(b"", options))
     assert len(store.list_files()) == 3
     (tmp_path / "web" / "lists" / key).write_bytes(b"damaged")

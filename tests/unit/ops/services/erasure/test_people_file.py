@@ -12,7 +12,7 @@ from tests.unit.ops.services.erasure.campus import ANA, JUANA, ErasureCampus
 def read(tmp_path, text, encoding="utf-8"):
     (path := tmp_path / "leavers.csv").write_bytes(text.encode(encoding))
     with path.open("rb") as file:
-        return read_people(file)
+        return read_people(file, encoding)
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "cp1252", "utf-16"])
