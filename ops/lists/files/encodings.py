@@ -106,7 +106,9 @@ def _read_samples(data: bytes) -> Mapping[str, str]:
             encodings.append(encoding)
 
     def read_word(word: bytes) -> dict[str, str]:
-        return {encoding: word.decode(encoding, "replace")[:_SAMPLE_CHARS_MAX] for encoding in encodings}
+        texts = {encoding: word.decode(encoding, "replace")[:_SAMPLE_CHARS_MAX] for encoding in encodings}
+        # A no-break space is not printable, so it would make the right encoding look wrong.
+        return {encoding: text.replace("\N{NO-BREAK SPACE}", " ") for encoding, text in texts.items()}
 
     return max(map(read_word, _non_ascii_words(data)), key=lambda samples: len(set(samples.values())), default={})
 

@@ -51,6 +51,10 @@ def test_sample_is_a_word_that_tells_similar_encodings_apart() -> None:
     assert next(iter(samples.items())) == ("windows-1252", "£ódŸ")
 
 
+def test_sample_shows_a_no_break_space_as_a_space() -> None:
+    assert refusal(room_list("Aula\N{NO-BREAK SPACE}1", "cp1252")).samples["windows-1252"] == "Aula 1"
+
+
 def test_encoding_that_cannot_read_the_file_is_refused_and_not_offered() -> None:
     error = refusal(room_list("Cálculo,Diseño,Pérez,Façade", "mac-roman"), "windows-1252")
     assert str(error).startswith("line 6: the text is not valid windows-1252")
