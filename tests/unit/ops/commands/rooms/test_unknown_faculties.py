@@ -17,11 +17,12 @@ def test_a_list_with_new_faculties_is_decoded_once(tmp_path):
     new_faculties = FacultiesToAdd(ClusterOptions(tmp_path, None), config, True, (), yes=True)
     with (
         patch.object(new_faculties, "_used_faculty_ids", return_value=[1]),
-        patch.object(tables, "_decode", wraps=tables._decode) as decode,
+        patch.object(tables, "decode_table_text", wraps=tables.decode_table_text) as decode,
     ):
         result = new_faculties.read(
             lambda data, faculties: read_list(data, ListOptions("2025-2", faculties)),
             b"faculty,program,rooms\nMusic,Choir,1\n",
+            encoding=None,
         )
     assert [request.faculty_id for request in result.requests] == [2]
     decode.assert_called_once()
