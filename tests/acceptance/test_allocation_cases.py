@@ -140,7 +140,7 @@ def test_change_and_release_commands_accept_an_abbreviated_transaction_id(runnin
     sent = aulario("request", *where, "--faculty", 1, "--term", term, "Álgebra", 1, 0, "--seats", 20, "-o", "json")
     [short_id, *_] = aulario_in_terminal("allocations", *where, "--term", term)[-1].split()
     assert short_id == json_lines(sent.stdout)[0]["transaction_id"][:8]
-    assert aulario("request", *where, "--change", short_id, "--seats", 25).returncode == 0
+    assert aulario("change", *where, short_id, "--seats", 25).returncode == 0
     assert aulario("release", short_id, *where, "--faculty", 1, "--reason", "canceled").returncode == 0
     steps = json_lines(aulario("replay", *where, "--term", term, "--since", 0, "--all", "-o", "json").stdout)
     assert [step["change"] for step in steps] == ["added", "amended", "released"]

@@ -75,7 +75,7 @@ def test_import_asks_again_when_a_row_gets_another_room_than_previewed(
     file.write_text("Programa;Aulas\nDanza;1\nPiano;1\nCanto;1\n")
     options = "--faculty", 1, "--dir", running.directory, "--term", term
     keyboard, terminal = os.openpty()
-    command = [*command_prefix(), "request", "--file", *map(str, (file, *options)), "-o", "json"]
+    command = [*command_prefix(), "import", *map(str, (file, *options)), "-o", "json"]
     with (
         stderr_file.open("wb") as stderr,
         subprocess.Popen(

@@ -12,9 +12,9 @@ SETTINGS = {"AULARIO_NOW": "2026-12-02"}  # a Wednesday
 
 @pytest.fixture
 def command(api, writer):
-    def run(*words):
+    def run(*words, verb="request"):
         options = "--faculty", 1, "--term", writer.term, "--dir", api.directory
-        return aulario("request", *options, *words)
+        return aulario(verb, *options, *words)
 
     return run
 
@@ -73,10 +73,10 @@ def test_command_prints_the_booked_dates(command):
 def test_changes_from_an_import_do_not_alter_past_meetings(command, api, writer, tmp_path):
     file, header = tmp_path / "sections.csv", "Course,Section,Students,Hours,Needs\n"
     file.write_text(header + "Art,A,20,Mo 8-10,\nMath,A,20,Tu 8-10,pc\n")
-    assert command("--file", file, "--whole-term", "--yes").returncode == 0
+    assert command(file, "--whole-term", "--yes", verb="import").returncode == 0
     writer.request("in-the-way", program="Talk", hours=["WE 08:00-10:00"], wishes=["A-3"], whole_term=True)
     file.write_text(header + "Art,A,35,Mo 8-10,\nMath,A,20,Tu 8-10,pc\nCode,A,20,We 8-10,pc\n")
-    result = command("--file", file, "--replace", "--move", "--yes")
+    result = command(file, "--replace", "--move", "--yes", verb="import")
     assert (result.returncode, "apply from December 2" in result.stdout) == (0, True), result.stdout + result.stderr
 
     def programs(room, day):

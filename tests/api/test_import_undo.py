@@ -19,7 +19,7 @@ DAYS = [f"2026-09-{day:02}" for day in range(7, 19)]
 def import_file(api, writer, tmp_path):
     def send(text, *options):
         (file := tmp_path / "list.csv").write_text(text)
-        result = aulario("request", "--file", file, "--term", writer.term, "--yes", *options, "--dir", api.directory)
+        result = aulario("import", file, "--term", writer.term, "--yes", *options, "--dir", api.directory)
         assert result.returncode == 0, result.stderr
         return result
 

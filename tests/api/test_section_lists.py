@@ -51,7 +51,7 @@ def test_list_already_imported_from_a_file_writes_no_events(api, writer, tmp_pat
     assert [request[1:7] for request in from_rows.requests] == [
         request[1:7] for request in from_file.with_combined_sections(from_file.combinable_listings).requests
     ]
-    printed = api.run("request", "--file", file, "--term", writer.term, "--cross-listed", "--yes", "-o", "json")
+    printed = api.run("import", file, "--term", writer.term, "--cross-listed", "--yes", "-o", "json")
     by_file = {result["line"] - 2: result for result in map(json.loads, printed.splitlines())}
     before = writer.last_seq()
 
@@ -61,7 +61,7 @@ def test_list_already_imported_from_a_file_writes_no_events(api, writer, tmp_pat
     assert [(section["transaction_id"], section["rooms"]) for section in reply["sections"]] == [
         (by_file[first]["transaction_id"], by_file[first]["aulas"]) for first in (0, 0, 0, 3, 4, 4, 6, 6, 8, 8)
     ]
-    printed_again = api.run("request", "--file", file, "--term", writer.term, "--yes", "-o", "json")
+    printed_again = api.run("import", file, "--term", writer.term, "--yes", "-o", "json")
     receipts = [json.loads(line)["recibo"] for line in printed_again.splitlines()]
     assert receipts == [result["recibo"] for result in by_file.values()], "as the servers gave them"
     assert list(reply["sections"][0]["receipt"].values()) == list(receipts[0].values())

@@ -51,7 +51,7 @@ def everyday(against: Path | None, rooms: Path | None, sections: Path | None, ro
             if sections is None:
                 write_list(directory.with_name("sections.csv"), SECTIONS, FACULTIES)
             file = sections or directory.with_name("sections.csv")
-            checkout.aulario("request", "--dir", directory, "--file", file, "--add-faculties", "--yes")
+            checkout.aulario("import", "--dir", directory, file, "--add-faculties", "--yes")
             directories[checkout] = directory
         time.sleep(SNAPSHOTS_WITHIN_S)
         for number, checkout in enumerate(alternating(against, rounds + 1)):
@@ -77,12 +77,9 @@ def import_term(rooms: Path, sections: Path, against: Path | None, rounds: int) 
     elapsed, processor = defaultdict[str, list[float]](list), defaultdict[str, list[float]](list)
     placed = defaultdict[str, set[int]](set)
     for checkout in alternating(against, rounds + 1):
-        # Releases without `aulario import` have the same function as an option of `request`.
-        has_import = "aulario import" in " ".join(checkout.aulario("request", "--help").split())
-        command = ("import",) if has_import else ("request", "--file")
         with checkout.cluster("async", "--rooms", str(rooms)) as directory:
             start_s, start_processor_s = time.monotonic(), _children_processor_s()
-            checkout.aulario(*command, sections, "--dir", directory, "--add-faculties", "--yes")
+            checkout.aulario("import", sections, "--dir", directory, "--add-faculties", "--yes")
             elapsed[checkout.name].append(time.monotonic() - start_s)
             processor[checkout.name].append(_children_processor_s() - start_processor_s)
             log = checkout.aulario("log", "export", directory / "server-a", "-o", "json")

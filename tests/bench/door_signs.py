@@ -80,8 +80,7 @@ def _fill_term(api: Api, folder: Path, room_count: int) -> list[str]:
     today = datetime.now(UTC).date()
     api.run("term", "dates", TERM, today - timedelta(weeks=4), today + timedelta(weeks=12))
     imported = aulario(
-        "request",
-        "--file",
+        "import",
         folder / "sections.csv",
         "--term",
         TERM,

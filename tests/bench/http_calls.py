@@ -113,7 +113,7 @@ def _measure_round(checkout: Checkout, sections: int) -> dict[str, float]:
     with _running(checkout) as (directory, pid), closing(Client(checkout, directory)) as client:
         if sections:
             write_list(file := directory.with_name("sections.csv"), sections, FACULTIES)
-            checkout.aulario("request", "--dir", directory, "--file", file, "--yes")
+            checkout.aulario("import", "--dir", directory, file, "--yes")
         client.wait_until_ready()
         figures = {
             "booking, ms": _median_ms(client, client.book, BOOKINGS),

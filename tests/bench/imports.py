@@ -54,9 +54,7 @@ def main(
         with checkout.cluster(pattern) as directory:
             write_list(file := directory.with_name("sections.csv"), sections, faculties)
             with busy_processes(busy):
-                output = checkout.aulario(
-                    "request", "--dir", directory, "--file", file, "--yes", "-o", "json", *options
-                )
+                output = checkout.aulario("import", "--dir", directory, file, "--yes", "-o", "json", *options)
             log = checkout.aulario("log", "export", directory / "server-a", "-o", "json")
         results, events = (list(map(json.loads, text.splitlines())) for text in (output, log))
         times_us = [event["ts"] for event in events if event["type"] in ("Reserved", "Confirmed", "Denied")]

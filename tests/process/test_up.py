@@ -344,7 +344,7 @@ def test_demo_loses_and_duplicates_nothing_when_the_primary_is_killed(tmp_path: 
 def test_faculties_that_an_import_adds_need_no_process_and_survive_a_restart(tmp_path: Path) -> None:
     directory, file, base = tmp_path / "c", tmp_path / "requests.csv", find_free_base_port()
     file.write_text("faculty,program,classrooms\nNursing,Anatomy,1\nLaw,Torts,2\nIngeniería,Civil,1\n")
-    send = ("request", "--dir", directory, "--file", file, "--yes")
+    send = ("import", "--dir", directory, file, "--yes")
     with up(directory, "--base-port", str(base), "--faculties", "1") as (_, ready):
         files = {path: path.read_bytes() for path in (directory / "aulario.toml", *directory.glob("keys/*/*"))}
         declined = aulario(*send)

@@ -1,11 +1,13 @@
 """A state restored from a snapshot serializes to the same bytes and behaves like the original."""
 
+from itertools import count
 from typing import Any
 
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from es.machine import Accepted
 from projections.chat.group_membership import (
     BeginEpoch,
     CreateGroup,
@@ -20,7 +22,7 @@ from projections.chat.group_membership import (
 from tests.property.snapshot_checks import check_state_resumes_from_a_snapshot, restored_copy, serialized
 from tests.replay.kept_logs import full_history
 from tests.unit.rooms import histories
-from tests.unit.rooms.driver import Driver, fold
+from tests.unit.rooms.driver import fold
 
 CUT = st.integers(0, 100)
 
@@ -59,11 +61,12 @@ REQUESTS = st.one_of(
 @settings(max_examples=100, deadline=None)
 @given(st.lists(REQUESTS, max_size=30), REQUESTS)
 def test_chat_groups_resume_from_a_snapshot(requests: list[Any], last: Any) -> None:
-    driver: Any = Driver(GroupRegistry())  # type: ignore[arg-type]
+    registry, seqs = GroupRegistry(), count(1)
     for request in requests:
-        driver.do(RegistryCommand("operator:ana", request))
-    restored = restored_copy(driver.machine)
-    assert serialized(restored) == serialized(driver.machine)
-    assert restored.decide(RegistryCommand("operator:ana", last), 0) == driver.machine.decide(
-        RegistryCommand("operator:ana", last), 0
-    )
+        decision = registry.decide(RegistryCommand("operator:ana", request), 0)
+        for event in decision.events if isinstance(decision, Accepted) else ():
+            registry.evolve(event, next(seqs), 0)
+    restored = restored_copy(registry)
+    assert serialized(restored) == serialized(registry)
+    command = RegistryCommand("operator:ana", last)
+    assert restored.decide(command, 0) == registry.decide(command, 0)

@@ -45,7 +45,7 @@ COMMANDS: Final = {
     "status --wait 60": "primary",
     "term open spring --rooms rooms.csv --yes": "spring",
     "term dates spring 2026-08-03 2026-11-27": "2026",
-    "request --file sections.csv --term spring --yes -o json": "ACCEPTED",
+    "import sections.csv --term spring --yes -o json": "ACCEPTED",
     "request --faculty 1 Algebra 1 0 --term spring --when 'Fr 8-10' --transaction-id algebra -o json": "ACCEPTED",
     "request --faculty 2 Botany 1 0 --term spring --when 'Fr 8-10' -o json": "ACCEPTED",
     "explain algebra": "Algebra",

@@ -24,7 +24,7 @@ def term(site, tmp_path):
 def import_list(site, term, tmp_path):
     def send(content=COURSES, code=1):
         (tmp_path / "list.csv").write_text(content)
-        return site.run("request", "--file", tmp_path / "list.csv", "--term", term, "--yes", code=code)
+        return site.run("import", tmp_path / "list.csv", "--term", term, "--yes", code=code)
 
     return send
 

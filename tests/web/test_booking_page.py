@@ -42,7 +42,7 @@ def book(site, browse, term):
 def import_list(site, term, tmp_path):
     def send(content, *options, code=0):
         (tmp_path / "list.csv").write_text(content)
-        return site.run("request", "--file", tmp_path / "list.csv", "--term", term, "--yes", *options, code=code)
+        return site.run("import", tmp_path / "list.csv", "--term", term, "--yes", *options, code=code)
 
     return send
 
@@ -97,12 +97,12 @@ def test_new_name_and_features_move_the_course_and_both_names_find_it(book, brow
 def test_open_form_changes_only_what_was_edited_and_refuses_a_conflict(site, book, term):
     page = book("Optics", "Mon 10-11", "--seats", 20, "--transaction-id", f"optics-{term}")
     page.click("Edit the booking")
-    site.run("request", "--change", f"optics-{term}", "--when", "Thu 16-17", "--seats", 22)
+    site.run("change", f"optics-{term}", "--when", "Thu 16-17", "--seats", 22)
     page.fill("Enrollment", "25")
     assert page.submit().status == 400
     assert "changed this to “22”" in page.text("#inscritos-error")
     assert page.value("Enrollment") == "25"
-    site.run("request", "--change", f"optics-{term}", "--when", "Fri 16-17")
+    site.run("change", f"optics-{term}", "--when", "Fri 16-17")
     page.submit()
     apply(page)
     assert page.text("#meeting-title") == "Friday, October 16, 16:00–17:00"
@@ -112,7 +112,7 @@ def test_open_form_changes_only_what_was_edited_and_refuses_a_conflict(site, boo
 def test_open_form_for_a_new_time_is_refused_after_a_colleagues_change(site, book, term):
     page = book("Optics", "Tue 10-12", "--transaction-id", f"optics-{term}")
     page.click("Change the time")
-    site.run("request", "--change", f"optics-{term}", "--when", "Tue 10-13")
+    site.run("change", f"optics-{term}", "--when", "Tue 10-13")
     page.fill("#dia", "2026-10-21")
     page.submit()
     assert page.text("[role=alert]").startswith("Nothing was changed. ")
@@ -442,7 +442,7 @@ def test_section_that_lost_its_room_is_offered_other_times(site, book, term):
 def test_today_moves_a_section_that_has_outgrown_its_room(site, book, browse, term):
     book("Rival", "Tue 10-12", "--seats", 90, "--transaction-id", f"rival-{term}")
     book("Algebra", "Tue 10-12", "--seats", 20, "--transaction-id", f"algebra-{term}")
-    site.run("request", "--change", f"algebra-{term}", "--seats", 50)
+    site.run("change", f"algebra-{term}", "--seats", 50)
     site.run("release", f"rival-{term}", "--faculty", 1, "--reason", "ended")
     page = browse(f"/hoy?periodo={term}", language="en")
     page.click(page.find("#over_capacity-action"))

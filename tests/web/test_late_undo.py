@@ -24,7 +24,7 @@ def term(site, tmp_path):
     site.run("term", "open", name, "--rooms", tmp_path / "rooms.csv", "--yes")
     site.run("term", "dates", name, "2026-10-05", "2026-11-06")
     (tmp_path / "list.csv").write_text(RIGHT_LIST)
-    site.run("request", "--file", tmp_path / "list.csv", "--term", name, "--yes")
+    site.run("import", tmp_path / "list.csv", "--term", name, "--yes")
     site.cluster.set_time("2026-10-11 09:00")
     return name
 
@@ -35,7 +35,7 @@ def send(site, term, tmp_path):
 
     def send_list(content, *options):
         (file := tmp_path / "list.csv").write_text(content)
-        result = aulario("request", "--file", file, "--term", term, "--yes", *options, "--dir", site.cluster.directory)
+        result = aulario("import", file, "--term", term, "--yes", *options, "--dir", site.cluster.directory)
         site.run("term", "dates", term)  # waits for the pages
         return re.search(r"undo-import (\S+)", result.stderr)[1]
 

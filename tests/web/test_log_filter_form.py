@@ -9,7 +9,7 @@ def test_form_selects_an_import_and_the_changes_to_past_meetings(site, visit, ch
     (file := tmp_path / "list.csv").write_text(
         "Faculty,Course,Students,Hours\n1,Logic,20,Mo 8-10\n1,Choir,20,Tu 8-10\n"
     )
-    site.run("request", "--file", file, "--term", f"imported-{language}", "--yes")
+    site.run("import", file, "--term", f"imported-{language}", "--yes")
     page = visit("/registro", language=language)
     page.locator("#importacion").select_option(index=1)
     page.locator(".log-filters button").click()

@@ -38,7 +38,7 @@ def site(tmp_path_factory):
             site.run("term", "dates", term, first, last)
         site.run("term", "rules", TERM, "--open-to", "everyone")
         site.run("term", "rules", "Spring", "--open-to", "operators")
-        site.run("request", "--file", directory / "courses.csv", "--term", TERM, "--keep-rooms", "--yes", code=1)
+        site.run("import", directory / "courses.csv", "--term", TERM, "--keep-rooms", "--yes", code=1)
         request = "request", "--faculty", 1
         site.run(*request, "Secret draft", 1, 0, "--term", "Spring", "--when", "Mo 8-9")
         site.run(*request, "Secret party", 1, 0, "--term", TERM, "--when", "Tu 10-12", "--seats", 99, code=1)

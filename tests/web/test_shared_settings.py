@@ -31,7 +31,7 @@ def test_an_operator_adds_the_faculties_of_a_file_with_one_button(site, browse, 
 
     file = tmp_path / "música.csv"
     file.write_text("Facultad;Programa;Salones\nMúsica;Piano;1\n", encoding="utf-8")
-    site.run("request", "--file", file, "--add-faculties", "--yes")
+    site.run("import", file, "--add-faculties", "--yes")
     page.goto("/pedir")
     assert page.count("#facultad option", "Música") == 1
     refusal = aulario("request", "Piano", 1, 0, "--faculty", 99, "--dir", site.cluster.directory)

@@ -70,5 +70,5 @@ def test_list_resizes_an_exam_that_took_the_offer_of_several_rooms(
     page.submit()
     for students, expected in ((150, "1 unchanged"), (160, "enrollment 150 → 160; keeps"), (160, "1 unchanged")):
         (tmp_path / "list.csv").write_text(rows.format(students))
-        output = site.run("request", "--file", tmp_path / "list.csv", "--term", term, "--yes", *options)
+        output = site.run("import", tmp_path / "list.csv", "--term", term, "--yes", *options)
         assert expected in output and "by hand" not in output

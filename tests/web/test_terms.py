@@ -59,7 +59,7 @@ def test_term_dates_a_break_and_a_single_date_booking_are_entered_in_forms(site,
     assert "21 de octubre, 10:00–12:00" in page.text("#effects")
     page.submit()
     assert "Hecho." in page.text("#summary")
-    changed = site.run("request", "--change", transaction, "--when", "Nov 5 8-9")
+    changed = site.run("change", transaction, "--when", "Nov 5 8-9")
     assert [line for line in changed.splitlines() if line.startswith("section")] == [
         "section      Charla: no longer meets October 21, 10:00–12:00, in 102",
         "section      Charla: now meets November 5, 8:00–9:00, in 102",

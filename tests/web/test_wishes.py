@@ -265,7 +265,7 @@ def test_duration_is_asked_for_if_the_rows_have_no_end(browse):
 def test_a_section_that_lost_its_leading_zero_is_not_sent_again(site, browse, tmp_path):
     file = tmp_path / "ceros.csv"
     file.write_text("Facultad;Asignatura;Grupo;Horario\nCiencias;Topografía;01;Vi 6-7\n", encoding="utf-8")
-    site.run("request", "--file", file, "--yes")
+    site.run("import", file, "--yes")
     file.write_text(file.read_text(encoding="utf-8").replace("01", "1"), encoding="utf-8")
     page = browse("/pedir/lista")
     page.upload("#archivo", file)
@@ -333,7 +333,7 @@ def test_earlier_rows_have_priority_unless_the_ignore_order_option_is_set(site, 
 
     def rooms_with(flag):
         open_term(site, flag.strip("-"), rooms, tmp_path)
-        results = site.rows("request", "--file", file, "--faculty", 1, "--term", flag.strip("-"), flag, "--yes", code=1)
+        results = site.rows("import", file, "--faculty", 1, "--term", flag.strip("-"), flag, "--yes", code=1)
         return ["".join(result.get("aulas", ())) for result in results]
 
     assert rooms_with("--in-order") == ["PC-1", "", "A-1", "", ""]
@@ -384,7 +384,7 @@ def test_conflicts_and_missing_rows_are_decided_on_the_preview(site, browse, che
     upload("Arte;A;20;Lu 8-10;Norte;102", "Coro;A;20;Ma 8-10;Norte;102", "Latín;A;20;Mi 8-10;Norte;101")
     send(page, "Reservar aula para 3 grupos")
     for program in ("Arte", "Coro"):
-        site.run("request", "--change", allocations()[program]["transaction_id"], "--seats", 15)
+        site.run("change", allocations()[program]["transaction_id"], "--seats", 15)
 
     upload("Arte;A;25;Lu 8-10;Norte;102", "Coro;A;25;Ma 8-10;Norte;102")
     assert page.texts("#changes .kind") == ["conflicto", "conflicto"]
