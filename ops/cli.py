@@ -102,7 +102,7 @@ VERBS = {
     ),
     "tour": _LazyCommand("ops.lab.tour.command:tour", "Explore a throwaway cluster with a full term and failovers."),
     "up": _LazyCommand("ops.launch.up:up", "Run a cluster, or this machine's part of one."),
-    "upgrade": _LazyCommand("ops.launch.upgrade:upgrade", "Finish an upgrade from an older release."),
+    "upgrade": _LazyCommand("ops.launch.upgrade:upgrade", "Finish an upgrade from the previous release."),
     "web": _LazyCommand("ops.commands.web.command:web", "Serve a cluster's web interface."),
     "witness": _LazyCommand("ops.commands.cluster.process_commands:witness", "Run the witness."),
 }

@@ -204,10 +204,8 @@ class Client(Log):
         A CSV file that is not Unicode needs an `encoding`, such as "windows-1252".
         """
         arguments = dict(locals())
-        defaults = {"faculty": None, "sheets": (), "keep_rooms": False, "cross_listed": False, "spread": False}
-        for name, default in (*defaults.items(), ("week_numbers", None), ("release_limit", None)):
-            if arguments[name] == default:  # older clusters refuse these arguments
-                del arguments[name]
+        if encoding is None:  # 0.11.0 refuses this argument
+            del arguments["encoding"]
         if release_limit is not None:
             arguments["release_limit"] = str(release_limit)
         if week_numbers is not None:
@@ -236,8 +234,6 @@ class Client(Log):
         return cast(Settlement, self._call_with_ids("settle", arguments, {"id": question.id}))
 
     def _request(self, function: str, arguments: dict[str, Any]) -> Result:
-        if arguments["spread"] is False:  # older clusters refuse this argument
-            arguments = {**arguments, "spread": None}
         # Ids are drawn in this process, so that they are known even if the worker dies.
         if arguments["id"] is None:
             arguments = {**arguments, "id": str(uuid4())}

@@ -304,7 +304,7 @@ _REPLICATION: Final = Row(
         ),
         Panel(
             "State digests",
-            "Whether each server's state matched its peers' at the latest comparison. Older servers do not compare. "
+            "Whether each server's state matched its peers' at the latest comparison. "
             "A gap means that the log has grown for a quarter of an hour without a comparison.",
             COUNT,
             (

@@ -401,7 +401,8 @@ TOP_SCALARS: Mapping[str, ConfigKey] = {
     "catalog": ConfigKey(
         _check_path,
         "path of a CSV file or spreadsheet",
-        "the [list](../use/lists.md) of rooms that a new term opens with",
+        "the [list](../use/lists.md) of rooms that a new term opens with. A CSV file that is not Unicode is read as "
+        "Windows-1252",
     ),
     "catalog_reserves_rooms": ConfigKey(
         _check_flag,

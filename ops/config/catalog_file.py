@@ -39,7 +39,7 @@ def describe_reserved_rooms_column(config: ClusterConfig) -> str | None:
     title = next(column.title for field in (KEPT_FOR, FACULTY) for column in columns if column.field == field)
     return (
         f"note: the column {title!r} of {config.catalog} reserves {reserved_count} of {catalog.total} rooms for "
-        f"{', '.join(catalog.owning_faculties(catalog.kept))}; to ignore it in new terms, as earlier releases did, set "
+        f"{', '.join(catalog.owning_faculties(catalog.kept))}; to ignore it in new terms, set "
         "catalog_reserves_rooms = false"
     )
 
@@ -60,7 +60,7 @@ def cell_format_note(config: ClusterConfig) -> str | None:
     if not differences:
         return None
     return (
-        f"note: {config.catalog} is read without number formats or error checks, as in earlier releases "
+        f"note: {config.catalog} is read without number formats or error checks "
         f"({differences[0]}); run `aulario room check` on it, and store room names as text"
     )
 

@@ -448,7 +448,7 @@ Command = (
 
 
 class Days(NamedTuple):
-    """The days of a message, which the server repeats in its reply. An older release ignores them and repeats none."""
+    """The days of a message, which the server repeats in its reply."""
 
     since: str = ""
     first: str = ""

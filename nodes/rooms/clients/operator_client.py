@@ -8,12 +8,10 @@ from nodes.config.cluster import TimingConfig
 from nodes.process.loop import read_clock
 from nodes.rooms import wire
 from nodes.rooms.clients.connection import PrimaryConnection
-from nodes.rooms.wire.messages import CorrectRequest, PlacementsRequest, RegistrarAnswer, RegistrarRequest
+from nodes.rooms.wire.messages import PlacementsRequest, RegistrarAnswer, RegistrarRequest
 from nodes.transport.encoding import SINGLE_NODES_MAX, Encoding, pack_single_payload
 from nodes.transport.sockets import Context, SocketSecurity
-from projections.rooms.commands import Answer, Change, CorrectPlacements, Proposal, Reserve
-from projections.rooms.domain.limits import CHANGES_MAX
-from projections.rooms.events import is_operator
+from projections.rooms.commands import Answer, CorrectPlacements, Proposal, Reserve
 
 Request: TypeAlias = RegistrarRequest | Reserve | Answer
 """Any request to a server. A client with a faculty's key may also reserve rooms and answer proposals."""
@@ -72,20 +70,9 @@ def ask_servers(
     return ProposalReply(answer, elapsed_us) if isinstance(answer, Proposal) else ServerReply(answer, elapsed_us)
 
 
-def correction_request(command: CorrectPlacements) -> CorrectRequest | PlacementsRequest:
-    """Return the message for a correction: CAM if that can express it, so that older servers accept it, else COR.
-
-    The command's actor is not sent. It matters because a faculty can only release rooms with CAM.
-    """
-    request = PlacementsRequest(**{name: getattr(command, name) for name in PlacementsRequest._fields})
-    changes = tuple(
-        Change(faculty_id, transaction_id, room, to) for faculty_id, transaction_id, room, to, *_ in command.changes
-    )
-    is_allowed = is_operator(command.actor) or all(change.to == "" for change in changes)
-    if command.is_simple_correction and is_allowed and len(changes) <= CHANGES_MAX:
-        fields = {name: getattr(command, name) for name in CorrectRequest._fields}
-        return CorrectRequest(**fields)._replace(changes=changes)
-    return request
+def correction_request(command: CorrectPlacements) -> PlacementsRequest:
+    """Return the message for a correction. The command's actor is not sent."""
+    return PlacementsRequest(**{name: getattr(command, name) for name in PlacementsRequest._fields})
 
 
 def payload_of(request: Request) -> bytes:

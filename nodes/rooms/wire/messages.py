@@ -199,8 +199,7 @@ class CorrectRequest(NamedTuple):
 class PlacementsRequest(NamedTuple):
     """A correction that can be limited to dates and hours, and can amend requests (wire type COR).
 
-    See `projections.rooms.commands.CorrectPlacements`. It is a type of its own because servers ignore unknown fields:
-    an older server would apply a limited CAM to the whole term.
+    See `projections.rooms.commands.CorrectPlacements`.
     """
 
     transaction_id: str

@@ -1,8 +1,6 @@
 """The wire fields of `Requirements`, in requests and in the replies that repeat them.
 
-Older releases ignore unknown fields, and would book a request with dates for the whole term. A request therefore has
-its dates inside `horario`, which they refuse unless it is a list. A reply has them beside `horario`, because older
-faculties and clients must be able to read it.
+A request has its dates inside `horario`, and a reply has them beside it.
 """
 
 from collections.abc import Callable, Mapping
@@ -89,8 +87,7 @@ def _list_type(
 def _named_texts_type(count_max: int, bytes_max: int) -> FieldType:
     """Return the type of a map from names to texts.
 
-    A text that is longer than TEXT_CHARS_MAX is sent as a list of pieces, because older releases drop a reply with a
-    longer one.
+    A text that is longer than TEXT_CHARS_MAX is sent as a list of pieces, because no text on the wire may be longer.
     """
     rule = f"must be a map of up to {count_max} names to texts of up to {TEXT_CHARS_MAX} characters"
 
@@ -242,7 +239,7 @@ def _read_requested_requirements(fields: Mapping[str, Any]) -> Requirements | No
         return None
     for name in _STATED_DATES:
         if name in fields:
-            raise FieldError(name, "must be inside the map horario, because older releases would ignore it here")
+            raise FieldError(name, "must be inside the map horario")
     times = fields.get("horario")
     if type(times) is not dict:
         return _read_requirements(FIT, fields)

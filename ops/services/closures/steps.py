@@ -7,7 +7,7 @@ from uuid import uuid4
 from es.replication.fold import Fold
 from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.principals import Principal
-from nodes.rooms.wire.messages import CorrectRequest, PlacementsRequest
+from nodes.rooms.wire.messages import PlacementsRequest
 from nodes.rooms.wire.request_types import REQUEST_TYPES
 from ops.services.bookings.correction_effects import (
     DryRunResult,
@@ -49,7 +49,7 @@ class CorrectionStep(NamedTuple):
     lifted_closures: Sequence[ExistingClosure] = ()
 
     @property
-    def requests(self) -> Sequence[CorrectRequest | PlacementsRequest]:
+    def requests(self) -> Sequence[PlacementsRequest]:
         return [correction_request(self.command)]
 
     @property

@@ -18,7 +18,6 @@ from nodes.rooms.clients.routing import SenderIdentity
 from nodes.rooms.clients.sender import Sender
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.messages import (
-    CorrectRequest,
     PlacementsRequest,
     ProgramRequest,
     RegistrarAnswer,
@@ -245,6 +244,6 @@ def start_thread[T](send: Callable[[], T]) -> asyncio.Future[T]:
 
 def _without_position(request: Request) -> Request:
     """Return what identifies a request. A repeated call reads a later position, but is the same request."""
-    if isinstance(request, ReleaseRequest | CorrectRequest | PlacementsRequest):
+    if isinstance(request, ReleaseRequest | PlacementsRequest):
         return request._replace(read_seq=0)
     return request

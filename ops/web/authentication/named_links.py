@@ -1,7 +1,7 @@
 """Named links, which operators create for other people.
 
-A named link and its session are a grant (ops.cluster.grants). Before the activation, its cookie is the link's signed
-hash, which only this machine can verify.
+A named link and its session are a grant (ops.cluster.grants). Until a cluster has first served, its cookie is the
+link's signed hash, which only this machine can verify.
 """
 
 from collections.abc import Sequence

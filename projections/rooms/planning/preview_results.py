@@ -333,5 +333,5 @@ class ListPreview(NamedTuple):
 
 
 def since_in_effect(since_date: str, calendar: TermCalendar | None) -> str:
-    """Return "" unless the term is running, so that messages keep the form that older servers understand."""
+    """Return "" unless the term is running, because the date has no effect before that."""
     return since_date if since_date == WHOLE_TERM or date_scope(calendar, since_date).is_default else ""

@@ -135,7 +135,7 @@ def _web_interface_rows(cluster_status: ClusterStatus, translate: Translations) 
         if not interface["alive"]:
             role = translate("system.roles.silent")
         elif server is None and interface["ready"]:
-            role = translate("system.roles.reads")  # before the activation, it has no connection to the primary
+            role = translate("system.roles.reads")  # it has no connection to the primary
         name = translate("system.web", name=interface["name"])
         yield ProcessRow(name, interface["alive"], role, None, None, None, last_seen_us)
 
