@@ -1,13 +1,15 @@
 """Send sections straight to the primary, with the client and the queue that an import uses.
 
-This script runs in the checkout that is measured, so it imports only names that release 0.3.0 has. Its argument is the
-cluster's directory. For each line of input, which is one phase in JSON, it prints one line of results.
+This script runs in the checkout that is measured, so it imports only names that release 0.11.0 has. Its argument is
+the cluster's directory. For each line of input, which is one phase in JSON, it prints one line of results.
 """
 
 import json
 import sys
 import time
 from contextlib import closing
+from importlib import import_module
+from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
@@ -15,12 +17,17 @@ import click
 
 from nodes.keys.principals import Principal
 from nodes.process.histogram import LEG_BOUNDS_US, Histogram
-from nodes.rooms.direct_client import DirectClient  # type: ignore[import-untyped]
 from nodes.rooms.wire.messages import ProgramRequest, Res
 from ops.config.directory import config_in_force
-from ops.rooms.services.direct_requests import send_in_order  # type: ignore[import-untyped]
 from projections.rooms.domain.attribution import COMMAND, Attribution
 from projections.rooms.domain.requirements import Requirements
+
+if find_spec("nodes.rooms.clients.direct"):
+    from nodes.rooms.clients.direct import DirectClient
+    from nodes.rooms.clients.request_lists import send_in_order
+else:  # 0.11.0
+    DirectClient = import_module("nodes.rooms.client.direct").DirectClient  # type: ignore[misc]
+    send_in_order = import_module("nodes.rooms.client.request_lists").send_in_order
 
 
 class _LatencyRecorder(Histogram):
