@@ -48,7 +48,7 @@ def _is_name_of(state: WriteModel, faculty_id: int, program_id: int, name: str) 
 def _resolve_program(state: WriteModel, command: Reserve) -> int:
     faculty_id, sent_id, name = command.faculty_id, command.program_id, command.program
     registered_name = state.programs.get((faculty_id, sent_id))
-    # Before the activation a name could get several ids, and each keeps its own requests.
+    # Before format level 1 a name could get several ids, and each keeps its own requests.
     if not command.by_name and registered_name == name:
         return sent_id
     # Other clients identify a program by its id, whatever name they send.

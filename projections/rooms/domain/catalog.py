@@ -12,7 +12,7 @@ and rows that index into it.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from functools import cache, reduce
 from hashlib import sha256
 from operator import or_
@@ -208,15 +208,11 @@ class Catalog:
     labs_total: int
     buildings: tuple[Building, ...]
     building_at: tuple[int, ...]
-    building_from: tuple[int, ...] = ()
-    missing: frozenset[int] = frozenset()
-    is_joined: bool = False
-    kept: int = 0
-    kept_for: Mapping[int, int] = field(default_factory=dict)
-
-    def __post_init__(self) -> None:
-        if not self.building_from:
-            object.__setattr__(self, "building_from", _lowest_building_from_position(self.building_at, self.every))
+    building_from: tuple[int, ...]
+    missing: frozenset[int]
+    is_joined: bool
+    kept: int
+    kept_for: Mapping[int, int]
 
     @staticmethod
     def in_given_order(rooms: Iterable[Room]) -> Catalog:
@@ -409,6 +405,7 @@ def _build(rooms: tuple[Room, ...], missing_positions: frozenset[int], catalog_i
         labs_total=labs.bit_count(),
         buildings=tuple(_build_buildings(index, building_at, all_rooms, labs)),
         building_at=building_at,
+        building_from=_lowest_building_from_position(building_at, all_rooms),
         missing=missing_positions,
         is_joined=is_joined,
         kept=reduce(or_, kept_for.values(), 0),

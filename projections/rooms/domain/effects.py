@@ -56,7 +56,7 @@ class BookingState(NamedTuple):
 
 
 class _OneRoomState(BookingState):
-    """This is a subclass instead of a field, because programs unpack a `BookingState`."""
+    """A booking for one room, whose headcount is ignored."""
 
     __slots__ = ()
     headcount = 0

@@ -333,5 +333,5 @@ class ListPreview(NamedTuple):
 
 
 def since_in_effect(since_date: str, calendar: TermCalendar | None) -> str:
-    """Return "" unless the term is running, because the date has no effect before that."""
+    """Return "" unless the term is running, because the date has no effect otherwise."""
     return since_date if since_date == WHOLE_TERM or date_scope(calendar, since_date).is_default else ""

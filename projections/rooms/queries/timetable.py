@@ -179,7 +179,7 @@ def timetable_extent(chronicle: RequestHistory, term: str, *, with_held: bool = 
 
 
 def titles_of_courses(bookings: Iterable[Booking]) -> dict[str, str]:
-    """Return `course_titles` for these bookings, which must be oldest first."""
+    """Return the courses of these bookings, which must be oldest first, sorted and each with a title or ""."""
     titles: dict[str, str] = {}
     for booking in bookings:
         if booking.owner:
