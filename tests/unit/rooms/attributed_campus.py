@@ -9,9 +9,6 @@ from tests.unit.rooms.spring_campus import SpringCampus
 class AttributedCampus(SpringCampus):
     attribution = None
 
-    def __init__(self):
-        super().__init__()
-
     @contextmanager
     def acting_as(self, attribution):
         self.attribution = attribution

@@ -33,11 +33,15 @@ class Driver:
         return self.decide(command, expire_first=expire_first).answer
 
     def decide(self, command: Any, *, expire_first: bool = True) -> Decision:
-        if self.machine.inventory.directory.format_level < self.format_level:
-            self._decide(ChangeDirectory("activate", FormatLevelRaised(self.format_level), OPERATOR_ACTOR))
+        self.raise_format_level()
         if expire_first:
             self.expire()
         return self._decide(command)
+
+    def raise_format_level(self) -> None:
+        """Raise the log to `format_level`, unless it has that level already."""
+        if self.machine.inventory.directory.format_level < self.format_level:
+            self._decide(ChangeDirectory("activate", FormatLevelRaised(self.format_level), OPERATOR_ACTOR))
 
     def _decide(self, command: Any) -> Decision:
         decision = self.machine.decide(command, self.now_us)
@@ -114,6 +118,18 @@ def replays(machine: RoomsMachine, batches: list[Batch]) -> Iterator[RoomsMachin
     for batch in batches:
         fold(replayed_machine, decode_batch(batch.data))
         yield replayed_machine
+
+
+def with_format_level(batches: list[Batch], level: int) -> list[Batch]:
+    """Return a copy of a log that was raised only to `level`, to audit its events as those of an old log."""
+    copies, previous_hash = [], GENESIS_HASH
+    for batch in batches:
+        entries = [
+            entry._replace(body=(level,)) if entry.type == "FormatLevelRaised" else entry for entry in batch.entries
+        ]
+        copies.append(encode_batch(batch.epoch, batch.first_seq, previous_hash, batch.ts_us, entries))
+        previous_hash = copies[-1].hash
+    return copies
 
 
 def request(transaction_id: str, classrooms: int, labs: int, **fields: Any) -> Reserve:

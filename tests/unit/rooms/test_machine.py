@@ -12,8 +12,10 @@ from projections.rooms.commands import CloseTerm, Proposal, RaiseAlert, Release,
 from projections.rooms.domain.catalog import Catalog, Room, default_catalog
 from projections.rooms.domain.limits import Quotas
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.events import Released
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.state.term import OccupancyCounts, RoomSet
+from projections.rooms.upcast import record_of
 from tests.unit.rooms.driver import Driver, request
 from tests.unit.rooms.histories import LABELLED
 
@@ -342,7 +344,7 @@ def test_a10_closing_an_unknown_term_is_refused(driver: Driver) -> None:
         ({"transactions_max": 1}, {"term": "2026-1"}, "LIMIT_REACHED"),
         ({"holds_max": 1}, {}, "BUSY"),
         ({"faculties_max": 1}, {"faculty_id": 2}, "LIMIT_REACHED"),
-        ({"programs_max": 1}, {"program_id": 2}, "LIMIT_REACHED"),
+        ({"programs_max": 1}, {"program_id": 2, "program": "Civil"}, "LIMIT_REACHED"),
     ],
     ids=lambda value: value if isinstance(value, str) else next(iter(value), "again"),
 )
@@ -380,7 +382,8 @@ def test_a10_ended_holds_are_removed_from_the_deadline_heap(driver: Driver) -> N
 def test_a11_every_event_records_the_actor_and_request_id(driver: Driver) -> None:
     transaction_id = str(uuid.UUID(int=77))
     driver.allocate(transaction_id, 7, 2, faculty_id=9)
-    assert [entry.type for entry in driver.events()] == [
+    _level_raised, *entries = driver.events()
+    assert [entry.type for entry in entries] == [
         "FacultyRegistered",
         "ProgramRegistered",
         "CatalogAdopted",
@@ -388,8 +391,8 @@ def test_a11_every_event_records_the_actor_and_request_id(driver: Driver) -> Non
         "Reserved",
         "Confirmed",
     ]
-    assert {entry.actor for entry in driver.events()} == {"faculty:9"}
-    assert {entry.request_id for entry in driver.events()} == {uuid.UUID(int=77).bytes}
+    assert {entry.actor for entry in entries} == {"faculty:9"}
+    assert {entry.request_id for entry in entries} == {uuid.UUID(int=77).bytes}
 
 
 def test_a11_events_average_at_most_80_bytes(driver: Driver) -> None:
@@ -420,7 +423,7 @@ def test_a12_release_by_the_registrar_requires_a_reason(driver: Driver) -> None:
         assert refusal.code == "BAD_FIELD" and "reason" in refusal.reason
     assert driver.do(Release("t1", 1, "operator:registrar", "water damage")).code == "RELEASED"
     [released] = driver.events("Released")
-    assert (released.actor, released.body) == ("operator:registrar", (1, "water damage"))
+    assert (released.actor, record_of(released)) == ("operator:registrar", Released(1, "water damage"))
     assert driver.do(Release("t1", 1, "operator:registrar", " ")).code == "RELEASED", "a retry ignores the reason"
 
 
@@ -539,7 +542,7 @@ def test_a20_out_of_range_field_is_rejected_by_name_without_an_event(
     assert (result.status, result.code) == ("INVALID", "BAD_FIELD")
     assert result.reason is not None
     assert field in result.reason
-    assert driver.batches == []
+    assert [entry.type for entry in driver.events()] == ["FormatLevelRaised"]
 
 
 def test_a21_faculties_and_programs_are_registered_once(driver: Driver) -> None:
@@ -627,7 +630,7 @@ def test_a07_requirements_that_no_room_meets_are_rejected_without_an_event() -> 
     driver = labeled_driver()
     refusal = driver.reserve("t1", 1, 0, fit=Requirements(300))
     assert (refusal.status, refusal.code) == ("INVALID", "NO_SUCH_ROOM")
-    assert not driver.batches
+    assert [entry.type for entry in driver.events()] == ["FormatLevelRaised"]
 
 
 def test_a07_allocating_a_joined_room_occupies_its_parts() -> None:

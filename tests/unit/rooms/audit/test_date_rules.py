@@ -18,7 +18,7 @@ from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.event_encoding import VERSIONS
+from projections.rooms.event_encoding import STAMPED, VERSIONS, has_stamp
 from projections.rooms.replay import VerifiedReplay
 from projections.rooms.state.term import Term
 from projections.rooms.upcast import record_of
@@ -41,10 +41,9 @@ def forge(campus, event_type, edit, actor=None):
     """Edit the last event of a type in a valid log, and return the violations as `rule: sentence`."""
     assert check_rooms(campus.batches, across_terms=True) == []
     target, batches, previous_hash = campus.events(event_type)[-1], [], GENESIS_HASH
-    body = edit(record_of(target))
-    version = 3 if event_type == "Corrected" else VERSIONS[event_type]  # version 4 needs the activation
-    if event_type == "Released":  # version 3 needs format level 2
-        version, body = 2, body[:-1]
+    version, body = VERSIONS[event_type], edit(record_of(target))
+    if has_stamp(target.version):
+        version, body = STAMPED + version, (*body, target.body[-1])
     forged_entry = target._replace(version=version, actor=actor or target.actor, body=body)
     for batch in campus.batches:
         entries = [forged_entry if entry is target else entry for entry in batch.entries]

@@ -23,6 +23,7 @@ from projections.rooms.domain.meeting_times import parse_meeting_times, parse_we
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
+from projections.rooms.event_encoding import fields_version
 from projections.rooms.planning.correction_preview import preview_change
 from projections.rooms.queries.explanations import build_explanation
 from projections.rooms.queries.requests import RequestQuery
@@ -364,7 +365,7 @@ def test_events_use_the_lowest_version_that_can_represent_them():
     campus.do(Correct("old", TERM, ANA, "flood", changes=(Change(1, "Algebra", "A-1", "A-2"),)))
     campus.undo()
     campus.close("A-1", TWO_WEEKS)
-    assert [entry.version for entry in campus.events("Reserved", "Corrected")] == [3, 5, 1, 1, 2]
+    assert [fields_version(entry.version) for entry in campus.events("Reserved", "Corrected")] == [3, 5, 1, 1, 2]
     assert [lifecycle.program for lifecycle in RequestQuery(campus.history).search(program="biol 3560")] == ["Biology"]
 
 

@@ -6,7 +6,6 @@ from nodes.rooms import principals
 from ops.services.bookings.book import NewBooking, plan_booking
 from ops.services.plans import Actor
 from projections.rooms.commands import Reserve
-from projections.rooms.directory.format_levels import TABLES_LEVEL
 from projections.rooms.domain.requirements import EVENTS_PROGRAM
 from projections.rooms.history.columns import CONFIRMED
 from projections.rooms.queries.pending_decisions import open_denials
@@ -22,11 +21,10 @@ def book_event(campus, transaction_id, title, room="A1"):
     return result.code or result.status
 
 
-def test_program_is_shared_only_from_its_format_level():
+def test_event_is_booked_under_the_shared_program():
     campus, booking = RuledCampus(), NewBooking(id="a", faculty=1, program="Talk", is_event=True)
-    for level, expected in ((TABLES_LEVEL - 1, "Talk"), (TABLES_LEVEL, EVENTS_PROGRAM)):
-        plan = plan_booking(lambda: campus.history, None, Actor.with_key(principals.program(1)), booking)
-        assert plan.command.program == expected
+    plan = plan_booking(lambda: campus.history, None, Actor.with_key(principals.program(1)), booking)
+    assert plan.command.program == EVENTS_PROGRAM
 
 
 def test_simultaneous_events_are_selected_only_by_their_exact_titles():

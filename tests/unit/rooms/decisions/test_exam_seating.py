@@ -19,7 +19,7 @@ from projections.rooms.planning.correction_preview import preview_change
 from projections.rooms.queries.explanations import build_explanation
 from projections.rooms.queries.overview import overview_of
 from projections.rooms.queries.undo import inverse_of
-from tests.unit.rooms.driver import Driver
+from tests.unit.rooms.driver import Driver, with_format_level
 
 OPERATOR, MONDAYS = "operator:ana", [date(2035, 9, 3) + timedelta(weeks=week) for week in range(3)]
 EARLY, LATE = (parse_meeting_times([hours]) for hours in ("MO 08:00-10:00", "MO 10:00-12:00"))
@@ -28,7 +28,7 @@ EARLY, LATE = (parse_meeting_times([hours]) for hours in ("MO 08:00-10:00", "MO 
 class ExamTerm:
     """A term of three weeks. Rooms such as `A300` are named after their building and seats."""
 
-    def __init__(self, names="", rooms=(), level=6):
+    def __init__(self, names="", rooms=()):
         self.rooms = [*(Room(name, "classroom", name[0], int(name[1:])) for name in names.split()), *rooms]
         self.driver, self._history = Driver(RoomsMachine(Catalog.in_given_order(self.rooms))), RequestHistory()
         self.driver.begin_epoch()
@@ -104,16 +104,19 @@ def test_spread_booking_always_has_one_valid_headcount():
     assert "one headcount" in term.correct(amendments=(Amendment(1, "exam", seats=9),), first=str(MONDAYS[1])).reason
 
 
-def test_level_5_refuses_spread_requests_and_additional_rooms():
-    term = ExamTerm("A300 A160 A150 A140", level=5)
-    assert term.book("new", 450).code == "NOT_ACTIVATED"
+def test_audit_reports_a_spread_request_before_level_6():
+    term = ExamTerm("A300 A160 A150 A140")
+    term.book("exam", 450)
+    assert check_rooms(term.driver.batches) == []
+    assert [violation.rule for violation in check_rooms(with_format_level(term.driver.batches, 5))] == ["activation"]
+
+
+def test_named_room_is_replaced_by_several_which_the_audit_allows_only_from_level_6():
+    term = ExamTerm("A300 A160 A150 A140")
     term.book("exam", 450, "A300", "A160")
-    assert term.close("A300").code == "NOT_FREE"
-    assert (
-        term.correct(changes=(PlacementChange(1, "exam", "", "A150"),), read_seq=term.history.seq).code == "OVERTAKEN"
-    )
     term.close("A300")
     assert (term.room_names(), check_rooms(term.driver.batches)) == ("A160 A150 A140", [])
+    assert check_rooms(with_format_level(term.driver.batches, 5)) != []
 
 
 def test_request_for_several_rooms_keeps_its_count_and_its_seats_for_each_room():

@@ -53,7 +53,7 @@ def test_blank_overlong_or_deceptive_name_is_rejected(driver: Driver, argument: 
     refusal = driver.do(request("t1", 1, 0)._replace(**names))
     assert (refusal.status, refusal.code) == ("INVALID", "BAD_FIELD")
     assert field in refusal.reason
-    assert driver.batches == []
+    assert [entry.type for entry in driver.events()] == ["FormatLevelRaised"]
 
 
 def test_reason_gives_a_fields_english_and_wire_names(driver: Driver) -> None:

@@ -16,6 +16,7 @@ from projections.rooms.history.store import RequestHistory
 from tests.unit.ops.web.mail.campus import FACULTY, LUIS, OPERATOR, TERM, Campus
 from tests.unit.rooms.decisions.instructor_commands import BASE, BY_EVA, EVA, TOM, amend, book
 from tests.unit.rooms.directory.office import grant, holder_of
+from tests.unit.rooms.driver import with_format_level
 from tests.unit.rooms.personal_meetings import personal_meetings
 
 CANCEL = amend(cancels=True)
@@ -147,16 +148,14 @@ def test_person_has_one_feed_of_their_own(campus, by_link):
     campus.verify()
 
 
-def test_accounts_and_personal_feeds_need_the_third_level():
-    campus = Campus(level=2)
+def test_audit_reports_accounts_and_personal_feeds_before_level_3():
+    campus = Campus()
     campus.book_course()
-    commands = book(Requirements(accounts=(EVA,))), amend(accounts=(EVA,))._replace(attribution=LUIS)
-    assert {campus.change(feed("new")), *(refusal_of(campus, command) for command in commands)} == {"NOT_ACTIVATED"}
-    campus.directory.format_level = 3
     campus.change(feed("new"))
-    for command in commands:
-        campus.run(command)
-    assert sum("precedes format level 3" in each.sentence for each in check_rooms(campus.batches)) == 3
+    campus.run(book(Requirements(accounts=(EVA,))))
+    campus.run(amend(first="", last="", accounts=(EVA,))._replace(attribution=LUIS))
+    violations = check_rooms(with_format_level(campus.batches, 2))
+    assert sum("precedes format level 3" in violation.sentence for violation in violations) == 3
 
 
 @pytest.mark.parametrize(

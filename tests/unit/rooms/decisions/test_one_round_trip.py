@@ -54,7 +54,7 @@ def test_the_result_and_every_retry_refer_to_the_confirmed_event():
     driver = new_driver()
     reserve = request("t1", 1, 3, accept=True)
     decision = driver.decide(reserve)
-    [batch], result = driver.batches, decision.answer
+    [_level_raised, batch], result = driver.batches, decision.answer
     assert [entry.type for entry in batch.entries][-3:] == ["Reserved", "AlertRaised", "Confirmed"]
     assert decision.events[decision.reports].type == "Confirmed"
     assert driver.machine.next_deadline() is None
@@ -76,4 +76,3 @@ def test_one_round_trip_retry_does_not_confirm_a_pending_proposal():
 def test_retry_with_a_different_accept_flag_is_not_a_conflict():
     reserve = request("t1", 2, 0)
     assert reserve.is_same_request(reserve._replace(accept=True))
-    assert len(reserve) == 12, "programs unpack the released fields"

@@ -15,11 +15,14 @@ from projections.rooms.domain.catalog import Catalog, OwningFaculty, Room, defau
 from projections.rooms.domain.limits import Quotas
 from projections.rooms.domain.name_matching import guess_renamed_rooms
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.event_encoding import fields_version
+from projections.rooms.events import Released
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.allocations import AllocationHistory
 from projections.rooms.queries.requests import RequestQuery
 from projections.rooms.queries.room_status import RoomAssignment, RoomStatusQuery
+from projections.rooms.upcast import record_of
 from tests.unit.rooms.driver import Driver, request
 from tests.unit.rooms.histories import LABELLED
 
@@ -48,7 +51,7 @@ def test_term_opens_with_its_list_even_if_it_is_not_configured(driver: Driver) -
 def test_retry_is_idempotent_and_another_list_under_the_same_id_conflicts(driver: Driver) -> None:
     driver.do(OPEN)
     batch_count = len(driver.batches)
-    assert driver.decide(OPEN).seq == driver.batches[0].last_seq  # type: ignore[union-attr]
+    assert driver.decide(OPEN).seq == driver.batches[-1].last_seq  # type: ignore[union-attr]
     assert driver.do(OPEN._replace(transaction_id="o2")) == TermChangeResult("o2", TERM), "nothing had to change"
     assert driver.do(OPEN._replace(rooms=without("B1"))).code == "CONFLICT"
     assert len(driver.batches) == batch_count
@@ -115,7 +118,7 @@ def test_allocated_room_is_renamed_only_with_an_explicit_rename(driver: Driver) 
     assert current_rooms(driver, "t1") == ("101 Turing",)
     retry = driver.decide(request("t1", 1, 0, program="Medicina"))
     assert isinstance(retry, ReadResult) and (retry.answer.classrooms, retry.answer.now) == (("101",), ("101 Turing",))
-    assert [entry.version for entry in driver.events("TermRelisted")] == [2]
+    assert [fields_version(entry.version) for entry in driver.events("TermRelisted")] == [2]
 
 
 def test_receipt_is_valid_with_a_rooms_old_or_new_name(driver: Driver) -> None:
@@ -175,7 +178,8 @@ def test_room_list_replaces_sample_rooms_and_releases_their_allocations(driver: 
     driver.reject("t3")
     assert driver.do(OpenTerm("o1", term, rooms, ANA)) == TermChangeResult("o1", term)
     [released] = driver.events("Released")
-    assert (released.actor, released.request_id, released.body) == (ANA, "t1", (1, "the sample rooms were replaced"))
+    assert (released.actor, released.request_id) == (ANA, "t1")
+    assert record_of(released) == Released(1, "the sample rooms were replaced")
     assert driver.allocate("t4", 2, 0, term=term).classrooms == ("101", "102")
     assert driver.reserve("t5", 1, 0, term=term).code == "NOT_ENOUGH_ROOMS"
     assert check_rooms(driver.batches) == []

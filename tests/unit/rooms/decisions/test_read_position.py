@@ -50,11 +50,10 @@ def test_retry_gets_the_first_reply_whatever_its_position(change):
 
 
 @each_change
-@pytest.mark.parametrize(("level", "read_seq"), [(2, 1), (3, 0)])
-def test_nothing_is_checked_without_a_position_or_below_level_3(change, level, read_seq):
-    primary = Primary(level)
+def test_nothing_is_checked_without_a_position(change):
+    primary = Primary()
     primary.apply(amend(20))
-    primary.apply(change._replace(read_seq=read_seq))
+    primary.apply(change._replace(read_seq=0))
 
 
 def test_release_and_reinstatement_count_as_changes():

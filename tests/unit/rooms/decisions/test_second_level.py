@@ -7,7 +7,8 @@ import pytest
 
 from projections.rooms import events
 from projections.rooms.commands import Amendment, CloseTerm, TermChangeResult
-from projections.rooms.directory.events import DirectoryActivated, GrantCreated, ImportStarted
+from projections.rooms.directory.events import GrantCreated, ImportStarted
+from projections.rooms.directory.format_levels import DIRECTORY_LEVEL
 from projections.rooms.directory.grants import TOKEN
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.moment import Moment
@@ -34,9 +35,9 @@ def campus():
 
 
 @pytest.fixture
-def mixed():
-    """A campus at the level of release 0.3.0."""
-    return UpgradedCampus(DirectoryActivated())
+def old_campus():
+    """A campus whose log is at format level 1, which has no moments."""
+    return UpgradedCampus(DIRECTORY_LEVEL)
 
 
 def test_every_change_records_the_primarys_local_time(campus):
@@ -58,30 +59,22 @@ def test_request_of_a_program_stays_in_its_short_form(campus):
     assert {entry.version for entry in campus.events("Reserved", "Confirmed")} == {1, 3}
 
 
-def test_older_event_has_its_log_time_in_the_configured_zone(mixed):
-    mixed.set_log_time("2027-03-11 02:15")
-    mixed.do(CloseTerm(TERM, OPERATOR))
-    history = mixed.history()
+def test_older_event_has_its_log_time_in_the_configured_zone(old_campus):
+    old_campus.set_log_time("2027-03-11 02:15")
+    old_campus.do(CloseTerm(TERM, OPERATOR))
+    history = old_campus.history()
     history.zone = ZoneInfo("America/Bogota")
     assert str(history.moment(history.seq)) == "2027-03-10 21:15"
-    assert mixed.exported("TermClosed") == {"term": TERM}
+    assert old_campus.exported("TermClosed") == {"term": TERM}
 
 
-def test_new_features_name_the_command_that_activates_them(mixed):
-    refusals = [mixed.release(at=weeks("4")), mixed.release(is_undo=True), mixed.crowd()]
-    refusals.append(mixed.reinstate(mixed.release_by_import(), weeks("6-7")))
-    assert [(refusal.code, "aulario upgrade finish" in refusal.reason) for refusal in refusals] == [
-        ("NOT_ACTIVATED", True)
-    ] * 4
-
-
-def test_digest_of_an_import_is_logged_only_at_its_level(campus, mixed):
-    for each, optional_fields in ((campus, {"digest": "d1"}), (mixed, {})):
-        assert each.change(ImportStarted("import", TERM, (1,), "d1")).status == "ACCEPTED"
-        history = each.history()
-        summary = dict(history.event_summary(history.seq).body)
-        assert summary == {"import_id": "import", "term": TERM, "faculty_ids": (1,), **optional_fields}
-        assert each.exported("ImportStarted").get("digest") == optional_fields.get("digest")
+@pytest.mark.parametrize("optional_fields", [{"digest": "d1"}, {}])
+def test_digest_of_an_import_is_shown_only_if_it_has_one(campus, optional_fields):
+    assert campus.change(ImportStarted("import", TERM, (1,), **optional_fields)).status == "ACCEPTED"
+    history = campus.history()
+    summary = dict(history.event_summary(history.seq).body)
+    assert summary == {"import_id": "import", "term": TERM, "faculty_ids": (1,), **optional_fields}
+    assert campus.exported("ImportStarted").get("digest") == optional_fields.get("digest")
 
 
 def test_release_for_periods_keeps_the_other_meetings_whole(campus):
@@ -199,8 +192,8 @@ def test_audit_accepts_too_few_seats_only_if_an_operator_chose_them():
         operator_event(ImportStarted("import", TERM, (1,), "d1")),
     ],
 )
-def test_audit_reports_an_event_before_its_level(mixed, event):
-    assert mixed.rules_broken_by(event) == ["activation"]
+def test_audit_reports_an_event_before_its_level(old_campus, event):
+    assert old_campus.rules_broken_by(event) == ["activation"]
 
 
 @pytest.mark.parametrize("moment", [None, Moment(NOW.day, 24 * 60), Moment("March 10", 0)])

@@ -19,8 +19,8 @@ ROOMS = [
 EXAM = Requirements(needs=("desks",), hours=parse_meeting_times(["MO 08:00-10:00"]), details=(("headcount", "300"),))
 
 
-@pytest.fixture(params=[None, 6], ids=["not activated", "level 6"])
-def driver(request):
+@pytest.fixture
+def driver():
     driver = Driver(RoomsMachine(Catalog.in_given_order(ROOMS)))
     driver.begin_epoch()
     return driver
@@ -53,7 +53,6 @@ def test_nothing_is_logged_if_one_room_is_unavailable(driver, rooms):
 
 def test_number_of_rooms_must_match(driver):
     assert book(driver, "exam", "east", "hall", counts=(1, 0)).code == "BAD_FIELD"
-    # What arrives through a faculty that drops the other rooms.
     assert book(driver, "exam", "east", counts=(2, 0)).code == "NOT_FREE"
 
 

@@ -1,8 +1,8 @@
-"""Format level 6 adds the hash of an imported file."""
+"""The hash of an imported file, which logs have from format level 6."""
 
 import pytest
 
-from projections.rooms.directory.events import FormatLevelRaised, ImportStarted
+from projections.rooms.directory.events import ImportStarted
 from projections.rooms.event_encoding import with_moment
 from tests.unit.rooms.spring_campus import TERM
 from tests.unit.rooms.upgraded_campus import NOW, UpgradedCampus, operator_event
@@ -10,17 +10,15 @@ from tests.unit.rooms.upgraded_campus import NOW, UpgradedCampus, operator_event
 START = ImportStarted("import", TERM, (1,), "d1", "f6" * 32)
 
 
-@pytest.mark.parametrize(("level", "field_count"), [(1, 3), (5, 4), (6, 5)])
-def test_hash_of_a_file_is_logged_only_at_its_level(level, field_count):
-    campus = UpgradedCampus(FormatLevelRaised(level))
+def test_hash_of_a_file_is_logged_and_exported():
+    campus = UpgradedCampus()
     assert campus.change(START).status == "ACCEPTED"
-    assert campus.batches[-1].entries[-1].body[:field_count] == START[:field_count]
-    assert (START.file_sha256.encode() in campus.batches[-1].data) == (level == 6)
-    assert campus.exported("ImportStarted").get("file_sha256") == (START.file_sha256 if level == 6 else None)
+    assert campus.batches[-1].entries[-1].body[: len(START)] == START
+    assert campus.exported("ImportStarted")["file_sha256"] == START.file_sha256
 
 
 def test_import_that_continues_with_another_file_adds_no_event():
-    campus = UpgradedCampus(FormatLevelRaised(6))
+    campus = UpgradedCampus()
     campus.change(START)
     seq = campus.batches[-1].last_seq
     assert campus.change(START._replace(file_sha256="e5" * 32)).status == "ACCEPTED"
@@ -30,4 +28,4 @@ def test_import_that_continues_with_another_file_adds_no_event():
 @pytest.mark.parametrize(("level", "rules"), [(5, ["activation"]), (6, [])])
 def test_audit_reports_a_hash_before_its_level(level, rules):
     event = with_moment(operator_event(START), NOW)
-    assert UpgradedCampus(FormatLevelRaised(level)).rules_broken_by(event) == rules
+    assert UpgradedCampus(level).rules_broken_by(event) == rules

@@ -14,7 +14,6 @@ from projections.rooms.commands import (
 )
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import CurrentTermChosen
-from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
@@ -22,9 +21,7 @@ from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.domain.term_rules import TermRules
 from projections.rooms.event_encoding import stamp_of
 from projections.rooms.history.export import EventExporter
-from projections.rooms.machine import RoomsMachine
 from projections.rooms.planning.correction_preview import preview_change
-from tests.unit.rooms.driver import Driver
 from tests.unit.rooms.ruled_campus import COORDINATOR, OPERATOR, REGISTRAR, ROOMS, TERM, RuledCampus, on, weekly
 
 TODAY = "2031-03-12"
@@ -59,11 +56,9 @@ def test_rules_refuse_an_unknown_room(campus):
     assert result.code == "NO_SUCH_ROOM" and "Gym" in result.reason
 
 
-def test_rules_need_the_second_level_and_open_their_term():
-    driver, command = Driver(RoomsMachine(Catalog.of(ROOMS))), SetTermRules("rules", "new", OPERATOR)
-    assert driver.do(command).code == "NOT_ACTIVATED"
+def test_rules_open_their_term():
     campus = RuledCampus()
-    campus.do(command)
+    campus.do(SetTermRules("rules", "new", OPERATOR))
     assert campus.history.rules("new") == TermRules()
     campus.assert_consistent()
 

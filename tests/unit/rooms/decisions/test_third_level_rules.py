@@ -1,4 +1,4 @@
-"""The rules that apply from format level 3, and the audit of a primary that ignores them."""
+"""Rules for begun meetings, breaks, limits and publication. The audit checks them from format level 3."""
 
 from dataclasses import replace
 from datetime import UTC, date, datetime, timezone
@@ -20,16 +20,18 @@ from projections.rooms.commands import (
     SetTermRules,
     TermChangeResult,
 )
+from projections.rooms.decisions import room_requests
 from projections.rooms.domain.moment import log_time_in
 from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
 from projections.rooms.planning.correction_preview import preview_change
+from tests.unit.rooms.driver import with_format_level
 from tests.unit.rooms.ruled_campus import EVA, OPERATOR, REGISTRAR, ROOMS, TERM, RuledCampus, on, weekly
 
 TODAY = "2031-03-12"
 ONLY_TODAY = {"first": TODAY, "last": TODAY}
 
 
-def new_campus(level=3):
+def new_campus():
     campus = RuledCampus(lock_past=True, without_approval=("S1",))
     campus.do(SetTermDates("holiday", TERM, OPERATOR, pauses=(("2031-03-20", "2031-03-20", "Founders Day"),)))
     return campus
@@ -164,12 +166,18 @@ def test_limits_apply_to_requesters(requirements, rule, finding):
         (lambda campus: campus.ask("talk", on("2031-03-20 10:00-11:00"), "S1"), "needs approval"),
     ],
 )
-def test_audit_allows_the_older_decisions_only_below_level_3(level, act, finding):
-    campus = new_campus(level)
+def test_audit_allows_the_older_decisions_only_below_level_3(monkeypatch, level, act, finding):
+    campus = new_campus()
     campus.book("class", weekly("WE 09:00-11:00"), REGISTRAR, "A1")
-    campus.machine.inventory.directory.format_level = 2
+    # Older primaries protected neither meetings that had begun nor breaks.
+    term = campus.machine.inventory.terms[TERM]
+    term.rules = term.rules._replace(lock_past=False)
+    monkeypatch.setattr(room_requests, "find_break", lambda *_: None)
+    batch_count = len(campus.batches)
     act(campus)
-    assert [finding in violation.sentence for violation in check_rooms(campus.batches)] == [True] * (level == 3)
+    assert len(campus.batches) > batch_count
+    violations = check_rooms(with_format_level(campus.batches, level))
+    assert [finding in violation.sentence for violation in violations] == [True] * (level == 3)
 
 
 @pytest.mark.parametrize("is_machine_zone", [False, True])
@@ -208,8 +216,7 @@ def test_publication(campus):
 @pytest.mark.parametrize(
     "rules", [{"days_ahead": 9}, {"longest_hours": 2}, {"open_to": "operators", "published": True}]
 )
-def test_new_options_need_level_3(rules):
-    assert new_campus(2).set_rules(**rules).code == "NOT_ACTIVATED"
+def test_limits_and_publication_are_sent_in_the_second_form_of_the_message(rules):
     assert fields_of(RulesRequest("rules", TERM, **rules))["tipo"] == "REG2"
 
 

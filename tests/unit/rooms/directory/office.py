@@ -1,4 +1,4 @@
-"""A state machine with an active directory, and helpers that build grants and attributed commands."""
+"""A state machine with a directory, and helpers that build grants and attributed commands."""
 
 from hashlib import sha256
 
@@ -6,11 +6,11 @@ from projections.rooms import events
 from projections.rooms.audit.checker import check_rooms
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import GrantCreated, LinkRedeemed
-from projections.rooms.directory.format_levels import NEWEST_LEVEL
+from projections.rooms.directory.format_levels import MOMENTS_LEVEL, NEWEST_LEVEL
 from projections.rooms.directory.grants import LINK, Grant, grant_id_of
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.catalog import default_catalog
-from projections.rooms.event_encoding import event_of, with_attribution
+from projections.rooms.event_encoding import event_of, with_attribution, with_moment
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver
@@ -75,6 +75,10 @@ def rules_broken_by(office, record, actor, attribution=None):
     """Append an event to a valid log without applying it, and return the rules that the audit reports."""
     assert check_rooms(office.batches) == []
     event = event_of(record, actor, "t")
+    if attribution is not None:
+        event = with_attribution(event, attribution)
+    if office.directory.format_level >= MOMENTS_LEVEL:
+        event = with_moment(event, office.machine.moment_at(office.now_us))
     office.machine.evolve = lambda *_: None
-    office.commit(events.NAME, event if attribution is None else with_attribution(event, attribution))
+    office.commit(events.NAME, event)
     return [violation.rule for violation in check_rooms(office.batches)]

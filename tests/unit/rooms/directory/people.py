@@ -17,6 +17,7 @@ PEOPLE_CHANGES = (COORDINATOR, BOUND, BindingCleared(ANA), REBOUND, AllBindingsC
 
 def office_after(*changes):
     office = Office()
+    office.raise_format_level()
     for change in changes:
         assert office.change(change) == "ACCEPTED"
     return office

@@ -73,7 +73,7 @@ def test_forged_event_is_reported(record, actor, attribution, rules):
 @pytest.mark.parametrize(
     ("record", "attribution"), [(CurrentTermChosen(TERM), None), (RELEASE, Attribution("A", PROXY))]
 )
-def test_new_event_before_the_activation_is_reported(record, attribution):
-    office = Office(is_active=False)
+def test_directory_event_or_attribution_before_level_1_is_reported(record, attribution):
+    office = Office(format_level=0)
     office.book("t")
     assert rules_broken_by(office, record, "operator:ana", attribution) == ["activation"]

@@ -1,4 +1,4 @@
-"""Changes of the directory: the activation, the life of a grant, faculties and imports."""
+"""Changes of the directory: the life of a grant, faculties and imports."""
 
 import json
 
@@ -13,7 +13,6 @@ from projections.rooms.decisions import directory_changes
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import (
     CurrentTermChosen,
-    DirectoryActivated,
     FacultiesAdded,
     GrantCreated,
     GrantsRevoked,
@@ -22,29 +21,22 @@ from projections.rooms.directory.events import (
     LinkRedeemed,
 )
 from projections.rooms.directory.grants import FEED, GRANTS_MAX, LINK, REVOKED_AT_ONCE_MAX, SCOPE_MAX
-from projections.rooms.domain.attribution import PROXY, Attribution
+from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.limits import Quotas
 from projections.rooms.history.export import EventExporter
 from projections.rooms.history.store import RequestHistory
-from tests.unit.rooms.directory.office import TERM, Office, grant, hash_of, holder_of
+from tests.unit.rooms.directory.office import TERM, Office, grant, hash_of
 from tests.unit.rooms.directory.sample_changes import ANA, CHANGES, SIS
 
 
-def test_nothing_new_is_logged_or_saved_before_the_activation():
-    office, plain = Office(is_active=False), Office(is_active=False)
-    assert {office.change(change) for change in CHANGES} == {"NOT_ACTIVATED"}
-    assert office.book("by name", by_name=True) == "NOT_ACTIVATED"
-    assert office.book("by grant", attribution=holder_of(ANA, "faculty:1")) == "NOT_ACTIVATED"
-    assert office.book("t", attribution=Attribution("Ana", PROXY, import_id="first"), default_term=True) == "ACCEPTED"
-    assert office.book("second id", program_id=2) == "ACCEPTED"
-    plain.book("t")
-    plain.book("second id", program_id=2)
-    assert office.batches == plain.batches
+def test_snapshot_of_a_log_without_a_format_level_has_no_directory():
+    office = Office(format_level=0)
+    assert office.book("t") == "ACCEPTED"
     assert "directory" not in str(office.machine.to_plain())
 
 
 def test_repeated_change_succeeds_with_a_receipt_but_without_an_event(office):
-    for change in (DirectoryActivated(), *CHANGES):
+    for change in CHANGES:
         assert office.change(change) == "ACCEPTED"
         retry = office.decide(ChangeDirectory("retry", change, "web:b"))
         assert (type(retry), retry.answer.status, retry.seq) == (ReadResult, "ACCEPTED", office.batches[-1].last_seq)

@@ -6,15 +6,13 @@ from tests.unit.rooms.directory.office import grant, holder_of
 from tests.unit.rooms.directory.sample_changes import ANSWERS
 
 
-def test_answers_need_level_3_and_are_logged_once(office):
-    assert office.change(ANSWERS) == "NOT_ACTIVATED"
+def test_answers_are_logged_once(office):
     assert office.change(ANSWERS) == office.change(ANSWERS) == "ACCEPTED"
     assert len(office.events("ImportAnswersSaved")) == 1
 
 
-def test_titles_need_level_4(office):
+def test_titles_are_saved_with_the_answers(office):
     titled = ANSWERS._replace(titles=("Course", "Type"))
-    assert office.change(titled) == "NOT_ACTIVATED"
     assert (office.change(titled), office.directory.import_answers) == ("ACCEPTED", [titled])
 
 
@@ -37,9 +35,8 @@ def test_faculty_with_too_many_headers_loses_only_its_oldest(office):
 TABLE = ImportAnswersSaved("table", (1,), titles=("Course",), tables=(((0, "program"),),))
 
 
-def test_tables_need_level_5_and_displace_no_answers(office):
+def test_tables_displace_no_answers(office):
     office.change(ANSWERS)
-    assert office.change(TABLE) == "NOT_ACTIVATED"
     for number in range(HEADERS_PER_FACULTY_MAX + 1):
         office.change(TABLE._replace(header=str(number)))
     assert office.directory.import_answers[HEADERS_PER_FACULTY_MAX:] == [ANSWERS]

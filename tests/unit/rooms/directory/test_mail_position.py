@@ -24,9 +24,9 @@ def audit_after_forging(office, position):
     return [violation.rule for violation in check_rooms(office.batches)]
 
 
-def test_position_needs_the_second_format_level():
-    office = Office()
-    assert office.change(STARTED) == "NOT_ACTIVATED"
+def test_audit_reports_a_position_before_level_2():
+    office = Office(format_level=1)
+    office.raise_format_level()
     assert audit_after_forging(office, STARTED) == ["activation"]
 
 

@@ -24,14 +24,10 @@ from projections.rooms.event_encoding import event_of
 from projections.rooms.queries.undo import is_made_by
 from tests.unit.rooms.directory.office import TERM, Office, grant, holder_of, rules_broken_by
 from tests.unit.rooms.directory.people import ANA, BOUND, COORDINATOR, EVA, PEOPLE_CHANGES, REBOUND, office_after
+from tests.unit.rooms.driver import with_format_level
 from tests.unit.rooms.ruled_campus import OPERATOR, RuledCampus
 
 SIGNS = grant("signs", "faculty:1", kind=TOKEN, creator=EVA)
-
-
-@pytest.fixture
-def office(office):
-    return office
 
 
 def test_only_a_full_ascii_address_is_an_account():
@@ -40,10 +36,9 @@ def test_only_a_full_ascii_address_is_an_account():
         assert account_of(name) == ""
 
 
-def test_people_need_the_third_format_level():
-    office = Office()
-    assert {office.change(change) for change in PEOPLE_CHANGES} == {"NOT_ACTIVATED"}
-    assert office.book("t", attribution=Attribution(ANA, OIDC, role="faculty:1")) == "NOT_ACTIVATED"
+def test_audit_reports_a_sign_in_through_oidc_before_level_3(office):
+    assert office.book("t", attribution=Attribution(ANA, OIDC, role="faculty:1")) == "ACCEPTED"
+    assert {violation.rule for violation in check_rooms(with_format_level(office.batches, 2))} == {"activation"}
 
 
 def test_a_repeated_change_logs_nothing(office):

@@ -2,8 +2,10 @@
 
 import pytest
 
+from projections.rooms.decisions import request_resolution
 from projections.rooms.decisions.request_resolution import ASSIGNED_IDS
-from projections.rooms.directory.events import CurrentTermChosen
+from projections.rooms.directory.events import CurrentTermChosen, FormatLevelRaised
+from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.domain.limits import Quotas
 from tests.unit.rooms.directory.office import TERM, Office
 from tests.unit.rooms.driver import request
@@ -65,11 +67,9 @@ def test_retry_by_the_other_route_is_recognized(office):
     assert len(program_ids(office)) == 2
 
 
-@pytest.mark.parametrize("is_active", [True, False])
-@pytest.mark.parametrize("retry", [local(5), local(9), {"program_id": 5}], ids=["unused", "taken", "older faculty"])
+@pytest.mark.parametrize("retry", [local(5), local(9), {"program_id": 5}], ids=["unused", "taken", "not local"])
 @pytest.mark.parametrize("classrooms", [1, 1_000], ids=["accepted", "denied"])
-def test_retry_with_another_id_for_the_same_name_gets_the_first_result(is_active, retry, classrooms):
-    office = Office(is_active=is_active)
+def test_retry_with_another_id_for_the_same_name_gets_the_first_result(office, retry, classrooms):
     office.book("other program", program="Civil", **local(9))
     first = office.reserve("t", classrooms, 0, accept=True, **local(4))
     batch_count = len(office.batches)
@@ -111,7 +111,7 @@ def test_programs_that_two_processes_number_differently_keep_their_names(office)
 
 
 def test_id_of_another_program_does_not_become_an_alias(office):
-    """An older server or faculty would follow the alias for the first program's requests."""
+    """The alias would also redirect the first program's requests whose id is not marked as local."""
     office.book("first", program_id=4)
     office.book("second", program="Civil", **local(4))
     assert (program_ids(office), office.events("ProgramAliased")) == ([4, ASSIGNED_IDS[1]], [])
@@ -139,10 +139,13 @@ def test_request_that_was_logged_under_another_programs_id_can_be_retried(office
     office.verify()
 
 
-def test_ids_from_before_the_activation_never_change():
-    office = Office(is_active=False)
-    office.book("lost registry", program_id=900)
-    office.book("original registry", program_id=4)
+def test_several_ids_of_one_name_in_an_old_log_never_change(monkeypatch):
+    office = Office(format_level=0)
+    with monkeypatch.context() as patch:  # older primaries logged the id that was sent
+        patch.setattr(request_resolution, "_resolve_program", lambda _, command: command.program_id)
+        office.book("lost registry", program_id=900)
+        office.book("original registry", program_id=4)
+    office.change(FormatLevelRaised(NEWEST_LEVEL))
     assert office.book("lost registry", **BY_NAME) == "ACCEPTED"
     office.book("faculty", program_id=900)
     office.book("web", **BY_NAME)

@@ -35,9 +35,7 @@ def change(driver, record):
     return driver.do(ChangeDirectory(f"change {len(driver.batches)}", record, OPERATOR))
 
 
-def test_zone_needs_level_4_and_is_logged_once(driver):
-    assert change(driver, TimeZoneChosen("Asia/Tokyo")).code == "NOT_ACTIVATED"
-    assert driver.events("TimeZoneChosen") == []
+def test_zone_is_logged_once(driver):
     for _ in range(2):
         assert change(driver, TimeZoneChosen("Asia/Tokyo")).status == "ACCEPTED"
     assert len(driver.events("TimeZoneChosen")) == 1

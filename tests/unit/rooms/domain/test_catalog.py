@@ -1,7 +1,6 @@
 """Catalogs: room order, catalog ids and validation messages."""
 
 import random
-from dataclasses import fields
 
 import pytest
 
@@ -40,12 +39,6 @@ def test_bit_masks_agree_with_the_room_list() -> None:
         assert kind_mask >> (position - building.base) & 1
         assert bool(catalog.labs & catalog.bits[position]) == (room.kind == "lab")
     assert catalog.mask(range(440)) == catalog.every == catalog.classrooms | catalog.labs
-
-
-def test_catalog_can_be_built_from_the_first_releases_fields() -> None:
-    catalog = default_catalog()
-    released_fields = [getattr(catalog, field.name) for field in fields(Catalog)[:11]]
-    assert Catalog(*released_fields).building_from == catalog.building_from
 
 
 @pytest.mark.parametrize(

@@ -10,6 +10,7 @@ from es.log import snapshot
 from ops.log.reader import open_log_readonly
 from ops.services.listings import AllocationFilter
 from projections.rooms.history import parameter_table
+from projections.rooms.history.columns import CONFIRMED
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import AllocationHistory
 from projections.rooms.queries.overview import overview_of
@@ -49,7 +50,7 @@ def test_views_of_the_open_term_decompress_no_other(history, monkeypatch):
     assert len(list(AllocationFilter(None, None, None, None, False).select_allocations(history))) == 1
     assert len(RequestQuery(history).search(term="fall")) == 2
     assert overview_of(history, "fall", date(2030, 9, 2)).has_requests
-    assert titles_of_courses(history.bookings("fall")) == {"Algebra fall": ""}
+    assert titles_of_courses(history.bookings("fall", (CONFIRMED,))) == {"Algebra fall": ""}
     assert timetable_extent(history, "fall") is None
 
 

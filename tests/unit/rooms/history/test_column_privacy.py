@@ -1,4 +1,4 @@
-"""Nothing outside `history/` reads its storage. The attributes are public only because they were released."""
+"""Nothing outside `history/` reads its storage."""
 
 import ast
 import re

@@ -62,13 +62,19 @@ def test_reserved_event_is_exported_with_room_and_program_names(lines: list[dict
 
 
 def test_other_events_are_exported_with_named_fields(lines: list[dict[str, object]]) -> None:
+    moment = "1970-01-01 00:01"
     assert body(lines, "Confirmed") == {"transaction_id": TRANSACTION, "faculty_id": 3}
     assert body(lines, "Rejected") == {"transaction_id": "rejected", "faculty_id": 3}
     assert body(lines, "Expired") == {"transaction_id": "expired", "faculty_id": 3}
-    assert body(lines, "Released") == {"transaction_id": TRANSACTION, "faculty_id": 3, "reason": "roof"}
+    assert body(lines, "Released") == {
+        "transaction_id": TRANSACTION,
+        "faculty_id": 3,
+        "reason": "roof",
+        "moment": moment,
+    }
     assert body(lines, "FacultyRegistered") == {"faculty_id": 3, "faculty": "Ingeniería"}
     assert body(lines, "ProgramRegistered") == {"faculty_id": 3, "program_id": 1, "program": "Sistemas"}
-    assert body(lines, "TermClosed") == {"term": "2025-2"}
+    assert body(lines, "TermClosed") == {"term": "2025-2", "moment": moment}
     assert body(lines, "AlertRaised") == {"code": "NOT_ENOUGH_ROOMS", "term": "2025-2"}
     assert body(lines, "OutageExtended") == {"by_us": 1_000}
     assert body(lines, "Denied") == {

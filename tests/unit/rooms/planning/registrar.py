@@ -54,7 +54,7 @@ _CONFIG = replace(single_host_config(Path("unused"), cluster_id="campus", facult
 
 
 class _Connection(MemoryConnection):
-    """Requests rooms as the faculties do, because the primary cannot number programs before its activation."""
+    """Requests rooms as the faculties do, with the same program ids as `Registrar.book`."""
 
     def __init__(self, registrar, config, answers_releases):
         super().__init__(registrar.driver, config, principal(OPERATOR))

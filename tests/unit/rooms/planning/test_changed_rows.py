@@ -88,13 +88,21 @@ def test_amendments_are_split_if_they_exceed_one_correction():
     assert max(map(len, batches)) <= 4
 
 
-def test_row_with_a_new_feature_books_its_new_room_before_releasing_the_old_one():
+def test_row_with_a_new_feature_moves_its_booking():
     registrar = Registrar()
     registrar.send("Art,A,35,Mo 8-10,")
-    registrar.send("Art,A,30,Mo 8-10,pc", releases=False)
-    assert registrar.rooms() == ["Art A 35 MO 08 plain", "Art A 30 MO 08 computers"]
     registrar.send("Art,A,30,Mo 8-10,pc")
-    assert registrar.rooms() == ["Art A 30 MO 08 computers"], "sending it again completes an interrupted import"
+    assert (registrar.rooms(), registrar.count("Reserved")) == (["Art A 30 MO 08 computers"], 1)
+
+
+def test_replacement_books_its_new_rooms_before_releasing_the_old_one():
+    registrar, header = Registrar(), "Course,Section,Students,Hours,Classrooms\n"
+    registrar.send("Art,A,20,Mo 8-10,1", header)
+    registrar.send("Art,A,20,Mo 8-10,2", header, releases=False)
+    assert [len(section.placements) for section in registrar.sections()] == [1, 2]
+    registrar.send("Art,A,20,Mo 8-10,2", header)
+    room_counts = [len(section.placements) for section in registrar.sections()]
+    assert room_counts == [2], "sending it again completes an interrupted import"
 
 
 def test_section_keeps_its_room_when_it_adds_a_required_feature():
@@ -103,7 +111,9 @@ def test_section_keeps_its_room_when_it_adds_a_required_feature():
     names_before = registrar.rooms()
     rows = registrar.send("Art,A,20,Mo 8-10,pc\nLaw,A,20,Mo 8-10,pc").rows
     assert (registrar.rooms(), registrar.count("Reserved")) == (names_before, 2)
-    assert {(row.has_other_features, row.is_refused) for row in rows} == {(True, False), (False, True)}
+    needs = {section.name: section.fit.needs for section in registrar.sections()}
+    assert [(row.has_other_features, row.is_refused) for row in rows] == [(False, False), (False, True)]
+    assert needs == {"Art A": ("pc",), "Law A": ()}
 
 
 EXAMS = "Course,Section,Students,Date,Start,End\n"

@@ -117,9 +117,9 @@ def test_changed_row_leaves_past_meetings_alone(registrar):
 
 
 def test_replacement_of_a_part_term_course_does_not_rebook_past_meetings(registrar):
-    header = "Course,Section,Students,Hours,Weeks,Needs\n"
-    registrar.send("Art,A,35,Mo 8-10,7-10,", header)
-    preview = registrar.send("Art,A,30,Mo 8-10,7-10,pc", header, since=TODAY, releases=False)
+    header = "Course,Section,Students,Hours,Weeks,Classrooms\n"
+    registrar.send("Art,A,35,Mo 8-10,7-10,1", header)
+    preview = registrar.send("Art,A,30,Mo 8-10,7-10,2", header, since=TODAY, releases=False)
     assert preview.rows[0].result.fit.first == TODAY
     assert [day for day, room in meetings(registrar, "Art") if room == "computers"] == ["10-26", "11-02"]
 

@@ -290,7 +290,8 @@ def test_row_ids_pair_rows_only_within_a_course(registrar):
     registrar.send("1,Art,A,20,Th 8-10\n2,Art,A,20,Fr 8-10\n3,Bio,A,20,We 8-10", header, apart=True)
     assert registrar.kinds() == ["changed", "changed", "new", "Law A"]
     registrar.send("1,Art,B,20,Th 8-10\n2,Art,A,20,Fr 8-10\n3,Bio,A,20,We 8-10", header, apart=True)
-    assert (registrar.kinds()[0], registrar.count("Released")) == ("changed", 1)
+    assert (registrar.kinds()[0], registrar.count("Released")) == ("changed", 0)
+    assert "Art B" in registrar.names()
 
 
 def test_named_lists_are_kept_apart_and_can_claim_their_earlier_bookings(registrar):
@@ -365,9 +366,8 @@ def test_list_of_an_earlier_release_books_nothing_and_its_rows_can_change_or_lea
     assert (registrar.seq, registrar.kinds()) == (seq, ["unchanged"] * 3)
     registrar.amend(0, seats=62)
     for hours in ("Th", "Fr", "Mo"):
-        preview = registrar.send(f"Art,A,35,{hours} 8-10,\nLaw,A,20,Tu 8-10,", **ASKING)
+        registrar.send(f"Art,A,35,{hours} 8-10,\nLaw,A,20,Tu 8-10,", **ASKING)
         assert (registrar.rooms()[0], registrar.kinds()[2]) == (f"Art A 62 {hours.upper()} 08 large", "Bio A")
-        assert len(preview.amendments[0][0]) == 5, "an older server accepts it"
     registrar.send(rows, TITLES)
     assert [section.fit.title for section in registrar.sections()] == ["Drawing", "Torts", "Cells"]
     assert registrar.sections()[0].fit.seats == 62

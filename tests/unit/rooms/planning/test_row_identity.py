@@ -313,8 +313,11 @@ def test_row_can_change_its_times_and_room_together(registrar):
 def test_other_room_is_a_change_only_if_both_imports_keep_rooms(registrar):
     registrar.send("Art,A,20,Mo 8-10,plain", ROOMS, **KEEPING)
     registrar.send("Law,A,20,Tu 8-10,computers", ROOMS)
+    rooms = registrar.rooms()
+    preview = registrar.send("Law,A,20,Tu 8-10,large", ROOMS, **KEEPING)  # only records that rooms are now kept
+    assert not preview.changed_rows
+    assert registrar.rooms() == rooms
     seq = registrar.seq
-    registrar.send("Law,A,20,Tu 8-10,large", ROOMS, **KEEPING)
     registrar.send("Art,A,20,Mo 8-10,large", ROOMS)
     assert (registrar.seq, registrar.report.would_keeping_rooms_matter) == (seq, True)
     assert "now names large" in registrar.report.rows[0].notes[0]

@@ -1,12 +1,15 @@
 """A list gives each instructor the meetings of their own rows. The term runs from 31 August to 11 December."""
 
+from dataclasses import replace
 from datetime import date, datetime
+from unittest.mock import patch
 
 import pytest
 
 from projections.rooms.audit.checker import check_rooms
 from projections.rooms.commands import Amendment, CorrectPlacements
 from projections.rooms.queries.notices import find_notices
+from tests.unit.rooms.driver import with_format_level
 from tests.unit.rooms.personal_meetings import personal_meetings
 from tests.unit.rooms.planning.campus import TERM
 from tests.unit.rooms.planning.registrar import ANA, BO, CY, OPERATOR, open_registrar
@@ -64,9 +67,12 @@ def test_each_account_gets_the_meetings_of_its_row(columns, first_row, second_ro
     assert registrar.seq == seq
 
 
-def test_booking_of_the_previous_level_is_divided_when_its_list_is_sent_again():
-    registrar = open_registrar(level=3)
-    registrar.send(SHARED, HEADER)
+def test_booking_from_before_level_4_is_divided_when_its_list_is_sent_again():
+    registrar = open_registrar()
+    imported = registrar.read(HEADER + SHARED)
+    undivided = [request._replace(fit=request.fit._replace(assignments=())) for request in imported.requests]
+    with patch.object(registrar, "read", return_value=replace(imported, requests=undivided)):
+        registrar.send(SHARED, HEADER)
     assert weeks(registrar, BO) == {"Mon": span(1, 15), "Thu": span(1, 15)}
     send_in_week_four(registrar, SHARED, replaces=None)
     assert weeks(registrar, BO) == {"Mon": span(1, 3), "Thu": span(1, 15)}
@@ -74,18 +80,13 @@ def test_booking_of_the_previous_level_is_divided_when_its_list_is_sent_again():
     assert check_rooms(registrar.driver.batches) == []
 
 
-def test_assignments_need_the_format_level_and_the_audit_checks_it():
-    registrar = open_registrar(level=3)
-    registrar.send(SHARED, HEADER)
-    amendment = Amendment(1, registrar.report.rows[0].transaction_id, accounts=(CY,), assignments=())
-    refusal = registrar.driver.do(CorrectPlacements("c", TERM, OPERATOR, "ill", amendments=(amendment,)))
-    assert refusal.code == "NOT_ACTIVATED"
-    send_in_week_four(registrar, SHARED.replace(BO, CY))
-    assert (weeks(registrar, BO), weeks(registrar, CY)) == ({}, {"Mon": span(1, 15), "Thu": span(1, 15)})
-
-    registrar.driver.machine.inventory.directory.format_level = 4
-    registrar.amend(0, accounts=(ANA,), assignments=((ANA, (), 1),))
-    assert "format level" in str(check_rooms(registrar.driver.batches))
+def test_audit_reports_assignments_before_level_4():
+    registrar = open_registrar()
+    transaction_id = registrar.book("Physics 1", 20, "MO 08:00-10:00", accounts=(BO,))
+    assert check_rooms(with_format_level(registrar.driver.batches, 3)) == []
+    amendment = Amendment(1, transaction_id, accounts=(ANA,), assignments=((ANA, (), 1),))
+    registrar.driver.do(CorrectPlacements("c", TERM, OPERATOR, "ill", amendments=(amendment,)))
+    assert "precedes format level 4" in str(check_rooms(with_format_level(registrar.driver.batches, 3)))
 
 
 @pytest.mark.parametrize("needs_new_request", [False, True])

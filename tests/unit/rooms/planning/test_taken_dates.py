@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from projections.rooms.audit.checker import check_rooms
-from projections.rooms.decisions import corrections, reserve
+from projections.rooms.decisions import reserve
 from tests.laws.campus import run_command
 from tests.unit.rooms.planning.office import HEADER, WEEKS, dated, day, ranged
 
@@ -164,14 +164,13 @@ def older_primary(monkeypatch):
     return monkeypatch.undo
 
 
-def test_import_reports_what_an_older_primary_booked_and_how_to_try_again(office, older_primary):
+def test_row_that_an_older_primary_denied_is_booked_around_its_dates_on_request(office, older_primary):
     book(office, "Large", OPEN_DAY)
     book(office, "Medium", day(4))
     rows = CHEMISTRY + ranged("Art", "Mo 10-12", room="Medium")
     outcome = run_import(rows, "--keep-rooms", "-o", "json")
     results = [(row["status"], row["rooms"], "unplaced" in row) for row in outcome.rows]
     assert results == [("DENIED", [], False), ("ACCEPTED", ["Small"], False)]
-    assert "an older faculty or server cannot book around the others" in " ".join(outcome.stderr.split())
     assert elsewhere(office, "Art", "Small") == {}
 
     older_primary()
@@ -281,22 +280,6 @@ def test_replacement_gets_a_nearly_free_room(office, hours, options):
     office.run("undo-import", "--yes")
     assert office.booking("Chemistry", day(1, "Tu")).faculty_id == 1
     assert elsewhere(office, "Chemistry", "Large") == {OPEN_DAY: ""}
-
-
-def test_other_rows_are_booked_if_an_older_primary_refuses_new_hours(office, monkeypatch):
-    office.send(ranged("Chemistry", "Mo 10-12", students=80))
-    book(office, "Large", OPEN_DAY)
-    decide = corrections.decide_correction
-
-    def decide_without_field(state, settings, command, now_us):
-        if command.attribution is not None:
-            command = command._replace(amendments=tuple(each._replace(unplaced=()) for each in command.amendments))
-        return decide(state, settings, command, now_us)
-
-    monkeypatch.setattr(corrections, "decide_correction", decide_without_field)
-    outcome = run_import(ranged("Chemistry", "Tu 10-12", students=80) + ranged("Art", "Fr 8-10"), "-o", "json")
-    assert [(row["status"], row["rooms"]) for row in outcome.rows] == [("DENIED", ["Large"]), ("ACCEPTED", ["Small"])]
-    assert office.times("Chemistry", 4) == ["Mo 10"]
 
 
 def test_past_dates_do_not_excuse_a_room_that_is_taken_on_the_last_ones(office):

@@ -22,7 +22,5 @@ def test_cross_listed_courses_are_sorted_by_spelling_among_equal_names():
     office = Office()
     sections = tuple(f"{name} {number}" for number, name in enumerate(SPELLINGS))
     assert office.book("class", program="Arte", fit=Requirements(also=sections)) == "ACCEPTED"
-    assert list(titles_of_courses(RequestHistory.of(office.batches).bookings("2025-2", (CONFIRMED,)))) == [
-        "Arte",
-        *SPELLINGS,
-    ]
+    bookings = RequestHistory.of(office.batches).bookings("2025-2", (CONFIRMED,))
+    assert list(titles_of_courses(bookings)) == ["Arte", *SPELLINGS]

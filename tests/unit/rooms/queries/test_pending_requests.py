@@ -18,9 +18,8 @@ def test_a_request_joins_the_timetable_when_it_is_approved_and_never_joins_a_cou
     assert len(weekly_timetable(campus.history, TERM)) == 1
     campus.answer("talk")
     history = campus.history
-    assert len(weekly_timetable(history, TERM)) == 2 and list(
-        titles_of_courses(history.bookings(TERM, (CONFIRMED,)))
-    ) == ["Algebra"]
+    assert len(weekly_timetable(history, TERM)) == 2
+    assert list(titles_of_courses(history.bookings(TERM, (CONFIRMED,)))) == ["Algebra"]
     assert len(weekly_timetable(history, TERM, program="Algebra")) == 1
     assert len(select_sections(history, TERM, program="Algebra").sections) == 1
 
@@ -43,6 +42,5 @@ def test_suggested_times_lie_within_the_opening_hours():
     for name in "abc":
         campus.book(name, weekly("MO 08:00-10:00", seats=20))
     remedies = remedies_for_lost_room(campus.history, campus.booking("c").number, date(2031, 3, 12))
-    assert [hour_texts(remedy.hours) for remedy in remedies if remedy.kind == RemedyKind.OTHER_TIME] == [
-        ["MO 15:00-17:00"]
-    ]
+    other_times = [hour_texts(remedy.hours) for remedy in remedies if remedy.kind == RemedyKind.OTHER_TIME]
+    assert other_times == [["MO 15:00-17:00"]]

@@ -6,7 +6,7 @@ from projections.rooms.commands import CloseTerm
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges, week_texts
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.history.columns import CONFIRMED
+from projections.rooms.history.columns import CLOSED
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.timetable import timetable_extent, titles_of_courses, weekly_timetable
@@ -54,7 +54,7 @@ def test_timetable_is_filtered_by_program_or_building(history: RequestHistory) -
 
 def test_term_reports_its_range_of_meeting_times_and_its_programs(history: RequestHistory) -> None:
     assert timetable_extent(history, TERM) == (480, 24 * 60, 3)
-    assert list(titles_of_courses(history.bookings(TERM, (CONFIRMED,)))) == ["Arte", "Física"]
+    assert list(titles_of_courses(history.bookings(TERM, (CLOSED,)))) == ["Arte", "Física"]
     assert timetable_extent(history, "2031-1") is None
 
 

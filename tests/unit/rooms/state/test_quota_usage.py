@@ -73,7 +73,7 @@ def test_one_program_can_use_only_a_third_of_a_quota(
 ) -> None:
     driver = driver_with_quotas(**bounds)
     assert count_until_refused(driver, fields_for) == 10, "a third"
-    assert isinstance(driver.reserve("a neighbour", 7, 2, program_id=2, term="of its own"), Proposal)
+    assert isinstance(driver.reserve("a neighbour", 7, 2, program_id=2, program="Civil", term="of its own"), Proposal)
 
 
 def test_program_is_limited_to_1024_terms_without_blocking_other_faculties() -> None:
