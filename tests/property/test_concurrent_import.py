@@ -60,7 +60,7 @@ def send(driver, preview, at_once, random):
             )
             for row in rows
         ]
-        queue = SendQueue(requests, lambda _: at_once, lambda faculty: faculty.id != REORDERING)
+        queue = SendQueue(requests, at_once, lambda faculty: faculty.id != REORDERING)
         sent, proposed = [], []
         while (sent := [*sent, *queue.take_sendable()]) or proposed:
             position = random.choice(sent + proposed)

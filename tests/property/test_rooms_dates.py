@@ -16,6 +16,7 @@ from projections.rooms.domain import placements
 from projections.rooms.domain.meeting_times import restrict_to_weeks, weeks_in
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.event_encoding import fields_version
 from projections.rooms.history.export import EventExporter
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import AllocationHistory
@@ -141,7 +142,7 @@ def check_history(seed, history_type=DatedHistory):
             check_models_agree(dated_history)
     assert check_rooms(dated_history.driver.batches, across_terms=True) == []
     check_queries(dated_history)
-    return counts + Counter(f"{entry.type} {entry.version}" for entry in dated_history.driver.events())
+    return counts + Counter(f"{entry.type} {fields_version(entry.version)}" for entry in dated_history.driver.events())
 
 
 @pytest.mark.slow

@@ -41,7 +41,7 @@ def play(bounds: Quotas, floods: list[tuple[int, int, str, str]], programs_max: 
             number += 1
             program = number % min(programs, programs_max) + 1
             name = f"term {number if term == 'new' else term}"
-            command = request(f"t{number}", 1, 0, program_id=program, term=name)
+            command = request(f"t{number}", 1, 0, program_id=program, program=f"P{program}", term=name)
             driver.do(command)
             if ending in ("accept", "reject"):
                 driver.do(Answer(command.transaction_id, HOSTILE, ending == "accept"))

@@ -62,7 +62,7 @@ class RandomCommands:
         if role in OPERATORS and self._happens(0.7):
             return Attribution(self._choice(["root", "registrar"]), self._choice([COMMAND, CONSOLE]), role=role)
         names = [name for name in NAMES if self._may_act(directory.person(name), role) or self._happens(0.1)]
-        channel = self._choice([PROXY, OIDC]) if directory.allows_people else PROXY
+        channel = self._choice([PROXY, OIDC])
         return Attribution(self._pick(names), channel, role=role)
 
     @staticmethod

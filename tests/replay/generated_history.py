@@ -15,7 +15,7 @@ WEIGHTS = directory_operations.WEIGHTS | ruled_operations.WEIGHTS | exam_operati
 
 
 class GeneratedHistory(MixedHistory):
-    """A `MixedHistory` that also changes the directory and the terms with rules, once the directory is active."""
+    """A `MixedHistory` that also changes the directory and the terms with rules."""
 
     def __init__(self, seed, new_campus=Campus):
         super().__init__(seed, new_campus)
@@ -33,7 +33,7 @@ class GeneratedHistory(MixedHistory):
         """The logged commands of these generators."""
 
     def step(self):
-        for _ in range(self._random.randint(0, 4) if self.campus.history.directory.is_active else 0):
+        for _ in range(self._random.randint(0, 4)):
             self._now += timedelta(minutes=self._random.randrange(60))
             kind, command = self._draw()
             self.log.append(f"{kind} at {self._now}: {command}")
@@ -46,8 +46,6 @@ class GeneratedHistory(MixedHistory):
 
     def probes(self):
         """Return new commands and retries, which all copies must decide alike."""
-        if not self.campus.history.directory.is_active:
-            return []
         commands = [self._draw()[1] for _ in range(4)] + self.commands[-2:]
         commands += self._random.sample(self.commands, min(2, len(self.commands)))
         now_us = self.campus.history.head.ts_us

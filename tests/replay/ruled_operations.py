@@ -427,7 +427,7 @@ class RuledOperations(RandomCommands):
             term_start = FIRST_MONDAY + timedelta(weeks=self._random.randrange(2))
             times = weekly | {"weeks": self._weeks(), "term_start": str(term_start)}
         chosen = {name: values[name] for name in self._some(values, 0, 5)}
-        accounts = self._accounts() if self._history.directory.allows_people else ()
+        accounts = self._accounts()
         return Requirements(accounts=accounts, assignments=self._assignments() or (), **times, **chosen)
 
     def _assignments(self):

@@ -71,7 +71,7 @@ def test_every_copy_stops_at_a_newer_format_level(monkeypatch):
 
 
 def test_replay_stops_at_a_newer_confirmation_in_the_batch_of_its_proposal():
-    office = Office(is_active=False)
+    office = Office(format_level=0)
     office.book("pair")
     *entries, confirmation = office.batches[-1].entries
     batch = encode_batch(1, 1, GENESIS_HASH, office.now_us, [*entries, confirmation._replace(version=99)])

@@ -60,7 +60,7 @@ def restored_history(name: str) -> RequestHistory:
 
 @pytest.mark.parametrize("name", ["rooms-roles", "rooms-publication", "rooms-import-answers"])
 def test_stored_snapshots_of_level_3_equal_a_replay_of_their_log(name: str) -> None:
-    assert restored_history(name).directory.allows_people
+    assert restored_history(name).directory.format_level >= 3
 
 
 def test_stored_snapshots_of_level_4_have_the_zones_orders_answers_and_assignments() -> None:

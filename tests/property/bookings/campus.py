@@ -11,6 +11,9 @@ from es.machine import Accepted
 from es.replication.fold import Fold
 from ops.services.bookings.correction_scope import CorrectionScope
 from projections.rooms.commands import CorrectPlacements
+from projections.rooms.directory.commands import ChangeDirectory
+from projections.rooms.directory.events import FormatLevelRaised
+from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.series import Series
@@ -60,6 +63,7 @@ class Campus:
                 time_in_zone=lambda zone, _: datetime.combine(self.today, self.time_of_day, zone),
             )
         )
+        self.send(ChangeDirectory("activate", FormatLevelRaised(NEWEST_LEVEL), OPERATOR), is_recorded=False)
 
     def send(self, command, is_recorded=True):
         """Execute a command. Return its answer and the number of its event, or 0 if nothing was logged."""

@@ -76,7 +76,7 @@ def test_job_ignores_only_its_own_changes(job, other_job):
     assert primary.refusal(amend(24, attribution=other_job, read_seq=read_seq)) == ("BOOKING_CHANGED", primary.seq)
 
 
-@pytest.mark.parametrize("change", [RELEASE, CorrectPlacements(*MOVE), amend(30)], ids=["LIB", "CAM", "COR"])
+@pytest.mark.parametrize("change", [RELEASE, CorrectPlacements(**MOVE._asdict()), amend(30)], ids=["LIB", "CAM", "COR"])
 def test_message_carries_the_position(change):
     [message] = wire.decode_requests(payload_of(command_to_request(change._replace(read_seq=7)))).messages
     assert message.read_seq == 7
