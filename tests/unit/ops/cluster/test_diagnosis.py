@@ -188,12 +188,10 @@ def test_differences_between_two_servers_get_the_same_advice_on_both_machines():
     assert rooms.code == "room_lists_differ" and "server-a: 2, server-b: 1" in rooms.message
 
 
-@pytest.mark.parametrize(("level", "expected"), [(3, "upgrade_unfinished"), (NEWEST_LEVEL, "revoked_key")])
-def test_faculty_whose_key_only_the_log_revokes_is_reported(level, expected):
+def test_faculty_whose_key_only_the_log_revokes_is_reported():
     status, processes = recorded("healthy")
-    processes["server-a"]["format_level"] = level
     processes["server-a"]["revoked_allowed_keys"] = {processes["faculty-1"]["key"]: "faculty:1"}
-    assert codes(status) == [expected]
+    assert codes(status) == ["revoked_key"]
 
 
 def test_dead_web_interface_is_started_without_restarting_its_server():

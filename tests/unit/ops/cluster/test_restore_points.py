@@ -14,7 +14,7 @@ from ops.commands.cluster.grants import open_grant_log
 from ops.config.directory import config_path, load_next_start_config
 from ops.log.backup_directory import read_completion_marker
 from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised, KeyRevoked
+from projections.rooms.directory.events import KeyRevoked
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
 from tests.unit.ops.cluster.machine_homes import WITNESS, A, B, allowed_in, assert_refused, run, secrets_in
@@ -188,8 +188,7 @@ def test_restore_allows_no_key_that_the_whole_log_revokes(tmp_path, options):
     leaked = "operator:ana", secrets_in(tmp_path / "cluster")["operator:ana"].fingerprint
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
-    for change in (FormatLevelRaised(3), KeyRevoked(*leaked)):
-        driver.do(ChangeDirectory("d", change, "operator"))
+    driver.do(ChangeDirectory("d", KeyRevoked(*leaked), "operator"))
     with closing(LmdbLog.open(tmp_path / "cluster/server-a")) as log:
         log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
     run(tmp_path, "backup", "backup")

@@ -12,7 +12,7 @@ from nodes.config.digests import process_digests, server_digests
 from nodes.config.file import load, render_toml
 from nodes.config.term_dates import TermDatesConfig
 from nodes.config.web_interfaces import web_interfaces
-from ops.cluster import status_polling
+from ops.cluster import status_polling, status_web
 from ops.commands.cluster.status import status
 from ops.config.machines import config_with_hosts
 from ops.errors import OperationError
@@ -33,8 +33,8 @@ class Cluster:
         server = {"kind": "server", "ready": True, "in_sync": ["a", "b"]}
         server["configuration_digests"] = server_digests(config)
         self.reports = {
-            "server-a": {**server, "name": "a", "active": True},
-            "server-b": {**server, "name": "b"},
+            "server-a": {**server, "name": "a", "active": True, "connected": ["server-b", "witness"]},
+            "server-b": {**server, "name": "b", "connected": ["server-a", "witness"]},
             "witness": {"kind": "witness", "in_sync": ["a", "b"], "configuration_digests": process_digests(config)},
             "faculty-1": {"kind": "faculty", "id": 1, "follows": "a"},
         }
@@ -42,7 +42,8 @@ class Cluster:
         for interface in web_interfaces(config):
             self.reports[f"web-{interface.name}"] = {"kind": "web", "ready": True}
             self.names[interface.http] = f"web-{interface.name}"
-        monkeypatch.setattr(status_polling, "fetch_status", self.fetch_status)
+        for module in (status_polling, status_web):
+            monkeypatch.setattr(module, "fetch_status", self.fetch_status)
 
     def fetch_status(self, url):
         report = self.reports.get(self.names.get(url))
@@ -51,6 +52,9 @@ class Cluster:
     def stop(self, *names):
         for name in names:
             del self.reports[name]
+        for report in self.reports.values():
+            if "connected" in report:
+                report["connected"] = [peer for peer in report["connected"] if peer not in names]
 
     def status(self, *options):
         result = CliRunner().invoke(status, ["--dir", str(self.directory), *options])
@@ -96,7 +100,7 @@ def test_paths_do_not_affect_the_digests(tmp_path):
     assert server_digests(here) == server_digests(there)
 
 
-def test_machine_with_other_keys_is_named_and_released_processes_are_not(cluster):
+def test_machine_with_other_keys_is_named_and_processes_without_digests_are_not(cluster):
     for name, digest in (("server-a", "new"), ("server-b", "new"), ("witness", "old")):
         cluster.reports[name]["key_digests"] = {"server": digest, "witness": "same"}
     warnings = cluster.warnings()

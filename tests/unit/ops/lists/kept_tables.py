@@ -33,6 +33,12 @@ class TableRegistrar(Registrar):
         self.send("", cross_listed=cross_listed, replaces=None, list_name=list_name)
         return self.kinds()
 
+    def load_without_table(self, text):
+        """Book a list by its titles and keep no table, as imports did before format level 5."""
+        reader = ListReader.for_term(self.history, None, TERM, "")._replace(saved_answers=None)
+        self.imported = reader.read(text.encode(), FACULTIES, ReadOptions(1))
+        self.send("", cross_listed=False, replaces=None, list_name="")
+
     def booked(self):
         return sorted(booking.name for booking in self.history.bookings(TERM) if booking.state == "confirmed")
 

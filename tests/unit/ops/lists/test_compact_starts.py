@@ -70,8 +70,8 @@ def test_impossible_or_ambiguous_start_is_unclear(start):
     [(CHOSEN, None, HOURS), (Answers(keeps_columns=True), "program,seats,days,from,duration", HOURS), (None, None, [])],
 )
 def test_later_list_is_read_like_the_first(answers, columns, expected):
-    first = read(HEADER + ROWS, answers=answers, columns=columns, keeps_tables=True, saved_answers=[])
-    later = read(HEADER + ROWS, keeps_tables=True, saved_answers=[first.answers_to_save])
+    first = read(HEADER + ROWS, answers=answers, columns=columns, saved_answers=[])
+    later = read(HEADER + ROWS, saved_answers=[first.answers_to_save])
     assert (hours(later), warnings(later)) == (expected, warnings(first))
 
 

@@ -7,6 +7,7 @@ import pytest
 from ops.commands.rooms.options.import_files import print_warnings
 from ops.lists.answers.meanings import Answers, ValueMeaning, parse_value_option
 from ops.lists.rooms import read_rooms
+from projections.rooms.directory.events import ImportAnswersSaved
 from tests.unit.ops.lists.kept_tables import TableRegistrar, with_column
 
 PLAIN = "Course,Section,Hours\nArt,A,Mo 8-9\nLaw,A,Mo 8-9\n"
@@ -49,23 +50,22 @@ def test_unused_cells_keep_equal_rows_apart(registrar):
     assert (registrar.load(text), registrar.load(text)) == (["new"] * 2, UNCHANGED)
 
 
-def test_status_survives_a_dash_in_columns_and_in_older_answers():
-    registrar, text = TableRegistrar(level=4), with_column(PLAIN, "Status", "Open", "Cancelled")
+def test_status_survives_a_dash_in_columns(registrar):
+    text = with_column(PLAIN, "Status", "Open", "Cancelled")
     assert len(registrar.answer(text, columns="program,group,hours,-").requests) == 1
-    assert not registrar.answer(text, Status="-").answers_to_save.tables
-    assert len(registrar.imported.requests) == 1
+
+
+def test_status_survives_a_dash_in_answers_without_a_table(registrar):
+    titles = "Course", "Section", "Hours", "Status"
+    registrar.change(ImportAnswersSaved("bc7e2dacd196b209f8a264f8ed2398ad", (1,), ",,,-", titles=titles))
+    text = with_column(PLAIN, "Status", "Open", "Cancelled")
     assert [len(registrar.answer(text).requests) for _ in range(2)] == [1, 1]
+    assert "kept_columns" in registrar.notes()
 
 
 def test_repeated_row_stays_one_class_despite_a_dash_for_its_room(registrar):
     text = "Course,Hours,Room,Zeta\nArt,Mo 8-9,plain,a\nArt,Mo 8-9,plain,b\n"
     assert registrar.load(text, columns="program,hours,-,-") == ["new"]
-
-
-def test_new_roles_are_not_kept_before_level_5():
-    registrar = TableRegistrar(level=4)
-    assert registrar.answer(with_column(PLAIN, "Zeta", "N", "Y"), Zeta="skip_flag").answers_to_save is None
-    assert "answers_not_kept" in registrar.notes()
 
 
 @pytest.mark.parametrize("was_empty", [False, True])
@@ -104,11 +104,10 @@ def test_list_without_a_column_of_the_name_needs_one_confirmation(registrar):
     assert registrar.answer(NAMED).requests[0].program == "Ana Art"
 
 
-@pytest.mark.parametrize("level", [4, 5])
+@pytest.mark.parametrize("first_import", [TableRegistrar.load, TableRegistrar.load_without_table])
 @pytest.mark.parametrize("event", ["none", "undo", "interruption", "second correction"])
-def test_corrected_role_renames_the_bookings(level, event):
-    registrar = TableRegistrar(level)
-    registrar.load(NAMED)
+def test_corrected_role_renames_the_bookings(registrar, first_import, event):
+    first_import(registrar, NAMED)
     if event == "second correction":
         registrar.answer(NAMED, Section="-")
     registrar.answer(NAMED, Nombre="instructor", Section="group")
@@ -151,11 +150,11 @@ def test_correction_neither_revives_a_released_row_nor_loses_an_unclear_one(regi
 
 
 @pytest.mark.parametrize("order", [1, -1])
-def test_similar_lists_from_before_the_upgrade_keep_their_own_names(order):
-    registrar, lists = TableRegistrar(level=4), ["Course,Section,Hours\nZoo,A,Tu 8-9\n", NAMED][::order]
-    for level in (4, 5, 5):
+def test_similar_lists_that_were_booked_without_tables_keep_their_own_names(registrar, order):
+    lists = ["Course,Section,Hours\nZoo,A,Tu 8-9\n", NAMED][::order]
+    for load in (registrar.load_without_table, registrar.load, registrar.load):
         for text in lists:
-            registrar.load(text)
+            load(text)
             assert not registrar.imported.unusable_answers
         assert registrar.booked() == ["Ana Art A", "Eva Law A", "Zoo A"]
 

@@ -123,11 +123,3 @@ def test_a_section_keeps_the_transaction_id_of_earlier_releases():
     data = b"Course,Group,Students,Hours,Weeks\nArt,01,30,Mo 8-10,1-7\n"
     [request] = read_list(data, ListOptions("2025-2", {1: "Science"}, faculty_id=1)).requests
     assert request.transaction_id == "70592323-9f13-54cf-a4c0-f711389ffd02"
-
-
-def test_read_requests_of_earlier_releases_takes_separate_options() -> None:
-    from nodes.imports.requests import read_requests
-
-    text = "program,seats\nChoir,30\n"
-    result = read_requests(text.encode(), "2026-1", FACULTIES, faculty_id=2, details=None, answers=None)
-    assert result.requests == read(text, faculty_id=2).requests

@@ -179,10 +179,3 @@ def test_sheet_that_would_stop_the_import_is_named_but_not_advised(capsys, tmp_p
     print_file_warnings(parsed_file)
     warning = capsys.readouterr().err
     assert "Hoja2" in warning and "--all-sheets" not in warning
-
-
-def test_accounts_are_ignored_until_the_upgrade_is_finished():
-    registrar, text = Registrar(), "Course,Hours,Accounts\nArt,Mo 8-9,ana@example.edu\n"
-    registrar.send(text, "")
-    assert registrar.kinds() == ["new"]
-    assert [note.code for note in registrar.read(text).notes] == ["accounts_need_upgrade"]

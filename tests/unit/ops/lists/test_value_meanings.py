@@ -10,11 +10,14 @@ from ops.lists.answers.meanings import Answers, parse_value_option
 from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.list_options import ListOptions, TermDetails
 from ops.lists.requests import read_list
+from ops.services.imports.list_reader import ListReader, ReadOptions
 from projections.rooms.directory.events import ImportAnswersSaved
-from projections.rooms.directory.import_answers import with_saved_answers
+from projections.rooms.directory.import_answers import has_answers, with_saved_answers
 from projections.rooms.domain.meeting_times import format_hours_compactly, week_texts
 from projections.rooms.domain.term_calendar import TermCalendar
-from tests.unit.rooms.planning.registrar import Registrar
+from tests.unit.ops.lists.kept_tables import TableRegistrar
+from tests.unit.rooms.planning.campus import TERM
+from tests.unit.rooms.planning.registrar import FACULTIES, Registrar
 
 TYPES = "Course,Type,Hours\nArt,Cátedra,Mo 8-9\nLaw,catedra,Tu 8-9\nZoo,Taller,We 8-9\n"
 MARKS = "Curso,Inicio,Fin,Lunes,Martes,Miércoles\nArt,8:00,9:00,A101,,B2\nLaw,8:00,9:00,,ON-LINE,\n"
@@ -173,9 +176,9 @@ def test_faculties_keep_the_roles_that_they_share():
     assert not settled.unusable_answers
 
 
-def test_columns_kept_before_an_upgrade_apply_after_one_faculty_has_imported():
-    text, columns = SHARED_HEADER + SCIENCE_ROW + ARTS_ROW, "faculty,program,hours,seats"
-    saved = [read(text, columns=columns, keeps_columns=True, keeps_titles=False).answers_to_save]
+def test_columns_kept_without_titles_apply_after_one_faculty_has_imported():
+    text = SHARED_HEADER + SCIENCE_ROW + ARTS_ROW
+    saved = [ImportAnswersSaved("3df09cb7eb62aa80dcfef30f504bd0c1", (1, 2), "faculty,program,hours,seats")]
     saved = with_saved_answers(saved, read(SHARED_HEADER + ARTS_ROW, saved=saved).answers_to_save)
     assert [bool(record.titles) for record in saved] == [True, False]
     both = read(text, saved=saved)
@@ -194,7 +197,9 @@ def test_list_that_lost_all_its_times_needs_a_person(cell):
 
 def test_columns_are_kept_only_on_request():
     text = "Ders,Saat,Sonra\nArt,Mo 8-9,Tu 8-9\n"
-    assert read(text, columns="program,hours").answers_to_save is None
+    # The record only lets a later import find these bookings.
+    temporary = read(text, columns="program,hours").answers_to_save
+    assert (has_answers(temporary), temporary.tables[0]) == (False, ())
     saved = [read(text, columns="program,hours", keeps_columns=True).answers_to_save]
     assert days(read(text, saved=saved)) == ["MO"]
     assert days(read(text, saved=saved, columns="program,-,hours")) == ["TU"]
@@ -207,7 +212,7 @@ def test_too_many_values_are_refused_unless_all_others_have_one_meaning():
     assert len(read(text, "Course:Art 1=skip", "Course:*=nothing").answers_to_save.meanings) == 2
 
 
-def test_meanings_apply_once_if_the_log_cannot_keep_them():
+def test_meanings_apply_once_without_a_log():
     imported = read(TYPES, "Type:Taller=lab", saved=None)
     assert (labs(imported), imported.answers_to_save) == (["Zoo"], None)
     assert imported.answer_notes[0].code == "answers_not_kept"
@@ -268,13 +273,27 @@ def test_answers_for_a_missing_column_are_kept_for_its_return(saved):
 
 @pytest.mark.parametrize(
     ("title", "answer"),
-    [("Live", {"values": ["Live:N=nothing"]}), *((title, {"roles": [(title, "-")]}) for title in ("Part", "Hours"))],
+    [("Live", {"values": ["Live:N=nothing"]}), ("Part", {"roles": [("Part", "-")]})],
 )
 def test_missing_column_that_selects_or_names_rows_needs_a_decision(saved, title, answer):
     text = rearranged(LIVE, *({"Paper", "Part", "Type", "Live", "Hours"} - {title}))
     assert [note.values for note in read(text, saved=saved).unusable_answers] == [(title,)]
     withdrawn = read(text, *answer.get("values", ()), roles=answer.get("roles", ()), saved=saved)
     assert withdrawn.unusable_answers == read(text, saved=[withdrawn.answers_to_save]).unusable_answers == []
+
+
+@pytest.mark.parametrize("has_table", [True, False])
+def test_missing_column_of_hours_needs_a_decision(saved, has_table):
+    registrar = TableRegistrar()
+    if has_table:
+        registrar.load(LIVE, **dict(PAPER))  # a guessed role stops only a list that has bookings
+    else:
+        registrar.change(saved[0]._replace(tables=()))
+    text = rearranged(LIVE, "Paper", "Part", "Type", "Live")
+    reader = ListReader.for_term(registrar.history, None, TERM)
+    undecided = reader.read(text.encode(), FACULTIES, ReadOptions(1))
+    assert [note.values for note in undecided.unusable_answers] == [("Hours",)]
+    assert registrar.answer(text, Hours="-").unusable_answers == registrar.answer(text).unusable_answers == []
 
 
 def test_role_passes_to_a_renamed_column(saved):
@@ -302,10 +321,8 @@ def test_list_of_exams_keeps_its_own_answers():
 def test_answers_without_titles_apply_to_an_identical_header_and_then_get_them():
     digest = sha256(b"paper\npart\ntype\nlive\nhours").hexdigest()[:32]
     meanings = (("Type", "clase", "nothing"), ("Type", "taller", "lab"))
-    released = ImportAnswersSaved(digest, (1,), "program,program,-,-,hours", meanings)
-    assert read(LIVE, "Type:Taller=lab", roles=PAPER, keeps_titles=False).answers_to_save == released
-    assert read(LIVE, saved=[released], keeps_titles=False).answers_to_save is None
-    imported = read(LIVE, saved=[released])
+    stored = ImportAnswersSaved(digest, (1,), "program,program,-,-,hours", meanings)
+    imported = read(LIVE, saved=[stored])
     later = read(rearranged(LIVE, "Hours", "Campus", "Paper", "Part", "Type"), saved=[imported.answers_to_save])
     assert labs(imported) == labs(later) == ["Art 1"]
 

@@ -12,7 +12,7 @@ from tests.unit.rooms.driver import Driver
 TERM = "2025-2"
 C1, C2, C3, C9 = "B01-C01", "B01-C02", "B01-C03", "B09-C01"
 GRANTED = {"Algebra": [C1], "Biology": [C2], "Chemistry": [C3]}
-GRANTED_SEQ, MOVED_SEQ, SWAPPED_SEQ, RELEASED_SEQ = 13, 14, 15, 16
+GRANTED_SEQ, MOVED_SEQ, SWAPPED_SEQ, RELEASED_SEQ = 14, 15, 16, 17
 
 
 def utc_us(day, hour, minute=0, second_period=0):

@@ -15,7 +15,7 @@ from ops.log.local_log import LocalLog
 from ops.log.log_point import SequencePoint
 from ops.log.log_source import LogSource
 from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised, TimeZoneChosen
+from projections.rooms.directory.events import TimeZoneChosen
 from projections.rooms.history.store import RequestHistory
 from tests.unit.ops.log.stored_timetable import store
 from tests.unit.rooms.fall_campus import MO_WE, FallCampus
@@ -107,8 +107,7 @@ def test_restore_of_a_log_without_a_zone_ends_the_logged_zone(tmp_path):
     campus = FallCampus(40)
     campus.book("Algebra", *MO_WE)
     backup = list(campus.batches)
-    for name, record in (("level", FormatLevelRaised(4)), ("zone", TimeZoneChosen("Pacific/Marquesas"))):
-        campus.do(ChangeDirectory(name, record, "operator:ana"))
+    campus.do(ChangeDirectory("zone", TimeZoneChosen("Pacific/Marquesas"), "operator:ana"))
     with aulario.open_log(store(tmp_path / "log", campus.batches)) as log:
         assert f"{log.bookings(include_ended=True)[0].meetings[0].start:%z}" == "-0930"
         replace_log(tmp_path / "log", backup)

@@ -17,7 +17,7 @@ from ops.log.reader import open_log_readonly
 from projections.rooms import events
 from projections.rooms.commands import Change, Correct, OpenTerm
 from projections.rooms.domain.catalog import default_catalog
-from projections.rooms.event_encoding import event_of
+from projections.rooms.event_encoding import event_of, with_stamp
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
 from tests.unit.ops.command import WITHOUT_ROOT_FILE_ACCESS, aulario, json_lines
@@ -274,7 +274,7 @@ def test_each_room_of_a_corrected_allocation_has_its_own_history(tmp_path):
 @pytest.mark.parametrize(
     ("options", "cause"),
     [
-        (("--at", 17), "there is no event 17: the log is committed up to seq 16"),
+        (("--at", 18), "there is no event 18: the log is committed up to seq 17"),
         (("--at", "04/08/2025"), "a time such as 2026-08-03"),
         (("--at", "2025-02-30"), "not a valid time"),
         (("--at", "2025-08-04 Europe/Bogota"), "unknown time zone"),
@@ -321,7 +321,7 @@ INTO_A_TAKEN_ROOM = events.Corrected(1, ((1, "Algebra", *map(default_catalog().i
 def test_a17_forged_event_with_valid_hashes_is_reported(tmp_path, forged, rule):
     batches = timetable().batches
     last_batch = batches[-1]
-    entry = last_batch.entries[0]._make((0, events.NAME, *forged))
+    entry = last_batch.entries[0]._make((0, events.NAME, *with_stamp(forged, day="2025-08-06")))
     batch = encode_batch(last_batch.epoch, last_batch.last_seq + 1, last_batch.hash, last_batch.ts_us, [entry])
     result = aulario("replay", store(tmp_path / "log", [*batches, batch]))
     assert (result.returncode, result.stdout) == (4, "")

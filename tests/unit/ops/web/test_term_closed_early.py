@@ -8,6 +8,7 @@ from icalendar import Calendar
 
 from ops.services.calendars.calendar_sections import select_sections
 from projections.rooms.commands import CloseTerm, CorrectPlacements
+from projections.rooms.directory.format_levels import DIRECTORY_LEVEL
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.queries.availability import Availability
 from projections.rooms.queries.effects import booking_of
@@ -73,7 +74,7 @@ def test_every_view_ends_with_the_last_meeting_that_had_begun(time, count):
 
 @pytest.mark.parametrize(("zone", "count"), [("America/Bogota", 2), ("Europe/Madrid", 3)])
 def test_older_log_uses_its_log_time_in_the_configured_zone(zone, count):
-    campus = UpgradedCampus()
+    campus = UpgradedCampus(format_level=DIRECTORY_LEVEL)
     campus.set_log_time("2027-03-08 12:00")
     campus.do(CloseTerm(TERM, OPERATOR))
     history = campus.history()

@@ -1,14 +1,13 @@
-"""A connection sends arrays only to a faculty that supports them."""
+"""A program's connection sends its requests in arrays, and the faculty answers with arrays."""
 
 import pytest
-import zmq
 
 from nodes.rooms import wire
 from nodes.rooms.clients.faculty_connection import FacultyConnection
 from nodes.rooms.wire.messages import ProgramRequest
 from nodes.transport import sockets
 from nodes.transport.curve import CurveSecurity
-from nodes.transport.encoding import Encoding, parse
+from nodes.transport.encoding import Encoding, pack_single_payload, starts_array
 from tests.unit.nodes.rooms.faculty.faculty_harness import FACULTY, PROGRAM, FacultyHarness
 
 REQUESTS = [ProgramRequest("Sistemas", 1, 0, None, f"t{number}") for number in range(250)]
@@ -21,14 +20,6 @@ def faculty(tmp_path):
     harness.shell.refuse_all_requests()
     yield harness
     harness.close()
-
-
-@pytest.fixture
-def socket_pair():
-    with sockets.context() as context, context.socket(zmq.PAIR) as client, context.socket(zmq.PAIR) as peer:
-        peer.bind("inproc://faculty")
-        client.connect("inproc://faculty")
-        yield client, peer
 
 
 def connect(faculty, open_socket):
@@ -45,15 +36,8 @@ def serve_until_readable(faculty, socket):
     pytest.fail("the faculty did not reply")
 
 
-def refuse_like_an_older_faculty(peer):
-    refusal, _ = wire.decode_program_request(peer.recv_multipart(zmq.NOBLOCK)[-1])
-    peer.send_multipart([b"", wire.encode(refusal.as_res(), Encoding.MSGPACK)])
-
-
 def test_faculty_answers_arrays_with_arrays(faculty):
     connection = FacultyConnection(connect(faculty, sockets.connect_pipelined_dealer))
-    serve_until_readable(faculty, connection.socket)
-    assert (connection.receive(), connection.uses_arrays) == ([], True)
     connection.send(REQUESTS)
     replies = []
     while sum(len(reply.messages) for reply in replies) < len(REQUESTS):
@@ -65,32 +49,16 @@ def test_faculty_answers_arrays_with_arrays(faculty):
     assert results == [(request.transaction_id, "BUSY") for request in REQUESTS]
 
 
+def test_empty_array_is_answered_with_an_array(faculty):
+    """Programs of release 0.11.0 send one to learn that the faculty accepts arrays."""
+    socket = connect(faculty, sockets.connect_pipelined_dealer)
+    socket.send_multipart([b"", pack_single_payload([], Encoding.MSGPACK)])
+    serve_until_readable(faculty, socket)
+    assert starts_array(socket.recv_multipart()[-1])
+
+
 def test_array_on_a_req_socket_is_refused(faculty):
     socket = connect(faculty, sockets.request_req)
     socket.send(b'[{"programa":"Sistemas","salones":1,"laboratorios":0,"transaction_id":"t"}]')
     serve_until_readable(faculty, socket)
     assert wire.decode_answers(socket.recv()).messages[0].reason == "message: must be one map, not an array"
-
-
-def test_older_faculty_gets_single_requests(socket_pair):
-    client, peer = socket_pair
-    connection = FacultyConnection(client)
-    refuse_like_an_older_faculty(peer)
-    assert client.poll(5_000)
-    assert connection.receive() == []
-    connection.send(REQUESTS[:2])
-    assert [wire.decode_program_request(peer.recv_multipart()[-1])[0] for _ in range(2)] == REQUESTS[:2]
-
-
-def test_refusal_of_an_array_after_a_downgrade_is_not_a_result(socket_pair):
-    client, peer = socket_pair
-    connection = FacultyConnection(client)
-    empty_array = peer.recv_multipart()
-    assert parse(empty_array[-1]).items == []
-    peer.send_multipart(empty_array)
-    assert client.poll(5_000)
-    connection.receive()
-    connection.send(REQUESTS[:1])
-    refuse_like_an_older_faculty(peer)
-    assert client.poll(5_000)
-    assert connection.receive() == []

@@ -317,21 +317,6 @@ def test_server_with_an_unexpected_key_is_reported_as_not_reached(context: Conte
     assert (reply.answer.status, reply.answer.code) == ("UNAVAILABLE", NOT_REACHED)
 
 
-DATED_RELEASE = RELEASE._replace(first="2027-03-10")
-UNKNOWN_TYPE = Res("t1", "INVALID", "BAD_FIELD", "tipo: must be SOL, ACK, LIB, CIE, ABR, CAM, COR or FEC")
-
-
-def test_refusal_by_an_older_backup_does_not_hide_the_primarys_answer(context: Context) -> None:
-    with servers(a=[UNKNOWN_TYPE], b=[None, RELEASED]) as endpoints:
-        assert ask(context, endpoints, DATED_RELEASE, LONG_US).answer == RELEASED
-
-
-def test_refusal_by_an_older_primary_names_the_cause(context: Context) -> None:
-    with servers(a=[UNKNOWN_TYPE], b=[BACKUP]) as endpoints:
-        answer = ask(context, endpoints, DATED_RELEASE, LONG_US).answer
-    assert (answer.code, answer.reason.split(";")[0]) == ("BAD_FIELD", "the server is too old for this change")
-
-
 def test_refused_request_is_repeated_on_the_same_connection(context) -> None:
     with (
         patch.object(sockets, "connect_monitored_dealer", wraps=sockets.connect_monitored_dealer) as connect,

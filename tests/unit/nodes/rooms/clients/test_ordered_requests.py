@@ -28,10 +28,7 @@ Answer = Callable[[str, int], Res | None]
 
 
 class Faculty:
-    """Collects requests until none arrives for 50 ms, then answers them in reverse order.
-
-    Like an older faculty, it refuses arrays.
-    """
+    """Collects requests until none arrives for 50 ms, then answers them in reverse order."""
 
     def __init__(self, answer: Answer) -> None:
         self.context = sockets.context()
@@ -50,14 +47,11 @@ class Faculty:
         while not self._is_stopped:
             if self._router.poll(50):
                 route, _, payload = self._router.recv_multipart(zmq.NOBLOCK)
-                request, _ = wire.decode_program_request(payload)
-                if not isinstance(request, ProgramRequest):
-                    self._router.send_multipart((route, b"", wire.encode(request.as_res(), Encoding.MSGPACK)))
-                    continue
-                assert request.transaction_id is not None
-                counts[request.transaction_id] += 1
-                self.received_ids.append(request.transaction_id)
-                waiting.append((route, self._answer(request.transaction_id, counts[request.transaction_id])))
+                for request in wire.decode_program_array(payload).messages:
+                    assert isinstance(request, ProgramRequest) and request.transaction_id is not None
+                    counts[request.transaction_id] += 1
+                    self.received_ids.append(request.transaction_id)
+                    waiting.append((route, self._answer(request.transaction_id, counts[request.transaction_id])))
             elif waiting:
                 self.batch_sizes.append(len(waiting))
                 for route, res in reversed(waiting):
@@ -73,7 +67,7 @@ class Faculty:
 
 
 def send_requests(
-    directory: Path, answer: Answer, requests: int, at_once_max: int, last: str = "", answer_ms: int = 10_000
+    directory: Path, answer: Answer, requests: int, in_flight_max: int, last: str = "", answer_ms: int = 10_000
 ) -> tuple[Faculty, dict[str, str]]:
     """Send requests, stopping after the result of `last`. Returns the faculty and the status of each result."""
     faculty = Faculty(answer)
@@ -91,7 +85,7 @@ def send_requests(
         return last not in results
 
     try:
-        ask_in_order(to_send, answer_ms, faculty.context, lambda _: OPEN, lambda _: at_once_max, on_result)
+        ask_in_order(to_send, answer_ms, faculty.context, lambda _: OPEN, in_flight_max, on_result)
     finally:
         faculty.close()
     return faculty, results
@@ -155,7 +149,7 @@ def test_requests_with_the_same_transaction_id_each_get_a_result(tmp_path: Path,
         return True
 
     try:
-        ask_in_order(requests, 10_000, faculty.context, lambda _: OPEN, lambda _: 50, on_result)
+        ask_in_order(requests, 10_000, faculty.context, lambda _: OPEN, 50, on_result)
     finally:
         faculty.close()
     assert sorted(results) == [row[:2] for row in rows]

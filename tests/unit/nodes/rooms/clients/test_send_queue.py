@@ -20,8 +20,8 @@ def request(faculty_id, *hours, **fields):
     return RequestToSend(SimpleNamespace(id=faculty_id), ProgramRequest("Physics", 1, 0, **fields))
 
 
-def rounds(requests, at_once_max=lambda _: 50, keeps_order=True):
-    queue, positions_by_round = SendQueue(requests, at_once_max, lambda _: keeps_order), []
+def rounds(requests, in_flight_max=50, keeps_order=True):
+    queue, positions_by_round = SendQueue(requests, in_flight_max, lambda _: keeps_order), []
     while positions := queue.take_sendable():
         assert not queue.take_sendable()
         positions_by_round.append(positions)
@@ -49,9 +49,9 @@ def test_request_without_hours_or_with_prechecks_is_never_sent_concurrently(othe
     assert rounds([request(1, EARLY), other_request, request(3, TUESDAY)]) == [[0], [1], [2]]
 
 
-def test_request_with_a_concurrency_limit_of_one_is_sent_alone_and_in_order():
-    requests = [request(1, EARLY), request(2, LATE), request(3, TUESDAY)]
-    assert rounds(requests, lambda pending: 1 if pending.faculty.id == 2 else 50) == [[0], [1], [2]]
+@pytest.mark.parametrize(("in_flight_max", "expected"), [(1, [[0], [1], [2]]), (2, [[0, 1], [2]])])
+def test_requests_are_sent_in_order_within_the_concurrency_limit(in_flight_max, expected):
+    assert rounds([request(1, EARLY), request(2, LATE), request(3, TUESDAY)], in_flight_max) == expected
 
 
 def test_send_queue_looks_ahead_only_a_limited_number_of_requests():

@@ -19,12 +19,14 @@ from nodes.rooms.server.broker import Broker
 from nodes.rooms.server.frontend import Frontend
 from nodes.rooms.server.metrics import OVERLOAD
 from nodes.rooms.server.overload import LOOK_US, QUIET_US, REFUSALS
+from nodes.rooms.server.replica_state import rooms_machine_of
 from nodes.transport import rejection_log, sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.curve import CurveSecurity
 from nodes.transport.listener import PEER_GONE, Listener
 from nodes.transport.listener_names import REQUESTS
 from projections.rooms.commands import BUSY
+from projections.rooms.directory.format_levels import LOWEST_WRITTEN_LEVEL
 from tests.unit.nodes.rooms.server.simulated_frontend import CIE, ENDPOINTS, LIB, SOL, SimulatedFrontend, msgpack
 
 SERVER, FACULTY, OTHER = principals.server("a"), principals.faculty(3), principals.faculty(4)
@@ -64,6 +66,7 @@ class FrontendHarness:
             requests_of=ENDPOINTS.get,
             workers_for_all=False,
             limits=RateLimits(),
+            directory=lambda: rooms_machine_of(self.servers.replica("a")).inventory.directory,
         )
         router = sockets.bind_request_router(self.context, "tcp://127.0.0.1:*", self.security)
         self.endpoint = sockets.bound_endpoint(router)
@@ -137,7 +140,19 @@ def harness(tmp_path: Path) -> Iterator[FrontendHarness]:
     harness.close()
 
 
+def test_format_level_is_raised_once_before_the_first_request(harness: FrontendHarness) -> None:
+    earlier_batch_count = len(harness.servers.batches)
+    for transaction_id in ("t1", "t2"):
+        harness.send(FACULTY, msgpack(SOL._replace(transaction_id=transaction_id)))
+        harness.admit()
+    first, *others = (entry for batch in harness.servers.batches[earlier_batch_count:] for entry in batch.entries)
+    assert (first.type, first.body[0]) == ("FormatLevelRaised", LOWEST_WRITTEN_LEVEL)
+    assert [entry.type for entry in others if entry.type in ("FormatLevelRaised", "Reserved")] == ["Reserved"] * 2
+
+
 def test_queued_request_of_a_revoked_key_is_not_executed(harness: FrontendHarness) -> None:
+    harness.admit()  # raises the format level
+    harness.servers.answers.clear()
     harness.send(FACULTY, msgpack(SOL))
     harness.send(OTHER, msgpack(SOL._replace(transaction_id="t2", faculty_id=4)))
     harness.revoke(FACULTY)

@@ -18,7 +18,7 @@ from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.domain.attribution import COMMAND, Attribution
 from tests.unit.nodes.rooms.server.simulated_frontend import ACK, ENDPOINTS, SOL, SimulatedFrontend, msgpack
 
-ACTIVATION = ChangeDirectory("activate", FormatLevelRaised(NEWEST_LEVEL), "operator")
+RAISE_LEVEL = ChangeDirectory("level", FormatLevelRaised(NEWEST_LEVEL), "operator")
 
 
 @pytest.fixture
@@ -68,7 +68,7 @@ def test_direct_results_count_each_request_of_a_command_once(frontend, has_keys)
         request = SOL._replace(transaction_id=transaction_id, accept=True, attribution=attribution, **fields)
         frontend.send(msgpack(request), peer=principal(sender) if has_keys else None)
 
-    frontend.servers.run(lambda: frontend.core._replica.submit(None, "rooms", ACTIVATION, frontend.servers.now))
+    frontend.servers.run(lambda: frontend.core._replica.submit(None, "rooms", RAISE_LEVEL, frontend.servers.now))
     ana = Attribution("ana", COMMAND)
     send("faculty:3", "through the faculty", None)
     send("web:a", "from a page", None, by_name=True)

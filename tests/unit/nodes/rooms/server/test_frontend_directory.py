@@ -111,7 +111,6 @@ def test_trusted_keys_book_for_any_faculty_but_only_by_name(frontend, sender):
     ],
 )
 def test_only_an_operator_books_a_room_that_is_too_small(frontend, sender, role, result, pattern):
-    assert ask(frontend, "operator:ana", DirectoryRequest("d", FormatLevelRaised(2))) == "ACCEPTED"
     room = CATALOG.ids[-3]
     request = NEW_BOOKING._replace(classrooms=1, labs=0, fit=Requirements(900), planned=room, planned_only=True)
     request = request._replace(over_capacity=True, attribution=Attribution("Ana", PROXY, role=role) if role else None)
@@ -158,9 +157,9 @@ def test_malformed_grant_is_refused(fields, reason):
     assert reason in invalid.as_res().reason
 
 
-@pytest.mark.parametrize(("level", "expected"), [(3, []), (4, ["operator:ana", "faculty:3"])])
-def test_log_revokes_only_operators_and_faculties_keys_from_the_fourth_level(level, expected):
+def test_log_revokes_only_operators_and_faculties_keys():
     owners, directory = ["operator:ana", "faculty:3", "web:a", "server:a"], Directory()
-    directory.format_level, directory.revoked_keys = level, {(owner, "old") for owner in owners}
-    assert [owner for owner in owners if is_refused_by_log(directory, principal(owner), "old")] == expected
+    directory.revoked_keys = {(owner, "old") for owner in owners}
+    refused = [owner for owner in owners if is_refused_by_log(directory, principal(owner), "old")]
+    assert refused == ["operator:ana", "faculty:3"]
     assert not is_refused_by_log(directory, principal("operator:ana"), "new")

@@ -1,4 +1,4 @@
-"""Wire encoding of a booking's dates, details and origin, and how older releases handle these fields."""
+"""Wire encoding of a booking's dates, details and origin, and the type tags that these fields need."""
 
 import json
 
@@ -113,7 +113,7 @@ def test_server_request_round_trips_over_the_wire_and_through_a_worker(request_,
 @pytest.mark.parametrize(
     "reply", [Proposal("t1", ("A1",), (), (), 9, RESOLVED), ACCEPTED._replace(fit=RESOLVED), RELEASED, CORRECTED]
 )
-def test_reply_round_trips_and_is_within_the_limits_of_older_readers(reply, days, encoding):
+def test_reply_round_trips_and_is_within_the_limits_for_unknown_fields(reply, days, encoding):
     reply = reply._replace(days=days)
     assert wire.decode_any_reply(wire.encode(reply, encoding)).messages == [reply]
     assert repr(through_worker(reply)) == repr(reply)
@@ -158,13 +158,13 @@ def test_request_does_not_carry_the_fields_that_the_primary_sets():
         (amending(restores=(EXAM,)), "COR2"),
     ],
 )
-def test_requests_with_mandatory_new_fields_use_a_later_type_tag(request_, type_tag):
+def test_requests_with_fields_that_must_not_be_ignored_use_a_later_type_tag(request_, type_tag):
     fields = sent_map(request_)
     assert fields["tipo"] == type_tag
     assert wire.decode_requests(msgpack.packb(fields)).messages == [request_]
     [decoded] = wire.decode_requests(msgpack.packb(fields | {"tipo": type_tag[:3]})).messages
     if type_tag[3:]:
-        assert (decoded.field, decoded.reason.split(",")[0]) == ("tipo", f"must be {type_tag}")
+        assert (decoded.field, decoded.reason) == ("tipo", f"must be {type_tag} for these fields")
     else:
         assert decoded == request_
 

@@ -75,7 +75,7 @@ CANDIDATES = [
     {},
     {"hoy": "2026-10-14"},
     {"epoch": 1, "seq": 2, "hash": "ab", "copias": 2},
-    {"tipo": "activar"},
+    {"tipo": "formato", "nivel": 6},
     *REQUIREMENTS.values(),
 ]
 

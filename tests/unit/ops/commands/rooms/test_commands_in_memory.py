@@ -77,19 +77,17 @@ def test_only_a_whole_undo_removes_the_past_of_a_class_without_a_room(campus, op
     assert sum(meeting.section == "Bio 01" for meeting in read_timetable(campus.history)) == past_count
 
 
-@pytest.mark.parametrize(("level", "status"), [(5, 1), (6, 0)])
-def test_dropped_class_returns_although_another_import_followed(level, status):
-    with opened_campus(level) as campus:
-        import_list("--yes")
-        Path("list.csv").write_text("Faculty,Course,Students,Hours\n1,Art 01,20,Mo 8-10\n")
-        dropping_id = run_command("import", "list.csv", "--yes", "--release-missing").stderr.split()[-3]
-        Path("list.csv").write_text("Faculty,Course,Students,Hours\n1,Art 01,25,Mo 8-10\n")
-        run_command("import", "list.csv", "--yes")
-        latest_imports = dict(campus.history.directory.latest_imports)
-        assert run_command("undo-import", dropping_id, "--yes", "--as", "faculty:1").status == status
-        assert ("Biology 01" in run_command("today").stdout) == (status == 0)
-        assert campus.history.directory.latest_imports == latest_imports, "the undo has stopped the later import"
-        assert check_rooms(campus.driver.batches) == []
+def test_dropped_class_returns_although_another_import_followed(campus):
+    import_list("--yes")
+    Path("list.csv").write_text("Faculty,Course,Students,Hours\n1,Art 01,20,Mo 8-10\n")
+    dropping_id = run_command("import", "list.csv", "--yes", "--release-missing").stderr.split()[-3]
+    Path("list.csv").write_text("Faculty,Course,Students,Hours\n1,Art 01,25,Mo 8-10\n")
+    run_command("import", "list.csv", "--yes")
+    latest_imports = dict(campus.history.directory.latest_imports)
+    assert run_command("undo-import", dropping_id, "--yes", "--as", "faculty:1").status == 0
+    assert "Biology 01" in run_command("today").stdout
+    assert campus.history.directory.latest_imports == latest_imports, "the undo has stopped the later import"
+    assert check_rooms(campus.driver.batches) == []
 
 
 @pytest.mark.parametrize(

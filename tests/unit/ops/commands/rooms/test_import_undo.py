@@ -21,7 +21,7 @@ from projections.rooms.domain.meeting_times import parse_meeting_times, week_mas
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.event_encoding import event_of
+from projections.rooms.event_encoding import event_of, with_stamp
 from projections.rooms.history.export import EventExporter
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import AllocationHistory
@@ -104,14 +104,14 @@ def test_undo_restores_every_meeting_even_if_it_was_interrupted(campus, interrup
     assert len(read_import_history(campus.history(), TERM).withdrawn) == 3, "a later list may request them again"
 
 
-def test_late_undo_changes_the_past_until_the_upgrade_is_finished(campus):
+def test_late_undo_changes_the_past_only_for_the_whole_term(campus):
     with campus.acting_as(IMPORT):
         release(campus, "algebra")
     now = Moment(date(2027, 3, 16), 0)
-    whole = import_changes(campus.history(), IMPORT.import_id, now)
-    assert (whole.needs_upgrade, whole.changes[0].at, whole.changes[0].past[-1].day.day) == (True, None, 15)
-    late = import_changes(campus.history(), IMPORT.import_id, now)
-    assert (late.needs_upgrade, late.changes[0].past, late.changes[0].kept) == (False, (), whole.changes[0].past)
+    [whole] = import_changes(campus.history(), IMPORT.import_id, now, whole_term=True).changes
+    assert (whole.at, whole.past[-1].day.day) == (None, 15)
+    [late] = import_changes(campus.history(), IMPORT.import_id, now).changes
+    assert (late.past, late.kept) == ((), whole.past)
 
 
 def test_undo_of_a_late_reinstatement_restores_missed_meetings_only_on_request():
@@ -327,7 +327,7 @@ def test_audit_finds_a_reinstatement_that_breaks_a_rule(campus, monkeypatch, nam
         release(campus, "algebra")
     campus.book("guest", seats=15, **FROM_TODAY)
     monkeypatch.setattr(campus.machine, "evolve", lambda *_: None)  # the servers would halt at a forged event
-    campus.commit(events.NAME, event_of(events.Reinstated(1, "forged"), actor, name))
+    campus.commit(events.NAME, with_stamp(event_of(events.Reinstated(1, "forged"), actor, name), day=TODAY))
     assert check_rooms(campus.batches)[0].rule == rule
 
 

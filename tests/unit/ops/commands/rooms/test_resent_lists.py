@@ -261,11 +261,3 @@ def test_one_import_makes_every_change_that_another_makes_possible():
     assert changes(rows, KEEP) == ["changed"] * 3
     assert week() == ["Art Mon Medium", "Bio Mon Large", "Law Mon Small"]
     assert_settled(rows, KEEP)
-
-
-def test_lower_format_level_does_not_record_kept_rooms():
-    with opened_campus(5) as campus:
-        send(WHOLE, KEEP)
-        send(DIVIDED, KEEP)
-        assert week() == ["Art Mon Small", "Art Thu Medium"]
-        assert {booking.origin.rooms_kept for booking in campus.history.bookings(TERM)} == {""}

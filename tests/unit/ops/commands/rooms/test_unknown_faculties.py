@@ -13,7 +13,7 @@ from ops.lists.requests import read_list
 
 def test_a_list_with_new_faculties_is_decoded_once(tmp_path):
     config = single_host_config(tmp_path, cluster_id="test", faculties=1)
-    config = replace(config, logged=config.logged._replace(is_active=True))
+    config = replace(config, logged=config.logged._replace(is_known=True))
     new_faculties = FacultiesToAdd(ClusterOptions(tmp_path, None), config, True, (), yes=True)
     with (
         patch.object(new_faculties, "_used_faculty_ids", return_value=[1]),

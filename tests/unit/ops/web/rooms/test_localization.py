@@ -38,7 +38,6 @@ TERM, ANA = "2025-2", "operator:ana"
 SPANISH = get_translations("es")
 ROOMS = Room("A1", "classroom", "A", 60, ("piano",)), Room("A2", "classroom", "A", 40, ("proyector",))
 MONDAY = Requirements(hours=parse_meeting_times(["MO 08:00-09:50"]), weeks=parse_week_ranges(["1-7"]))
-NEW_FIELDS = {"motivo", "valores"}
 
 
 def move(transaction_id, room, to):
@@ -107,14 +106,6 @@ def test_a_refusal_is_translated_from_its_code_and_values_whatever_its_text(comm
     reworded = received(json.dumps(fields | {"reason": "reworded"}).encode())
     assert translate_refusal(reworded.reason, SPANISH) == spanish
     assert translate_refusal(reworded.reason, get_translations("en")) == "reworded"
-
-
-@each_refusal
-def test_a_reply_without_the_new_fields_is_translated_from_its_text(command, code, values, spanish):
-    fields = fields_of(reply(allocated(), command))
-    old = decode_server_answer({name: value for name, value in fields.items() if name not in NEW_FIELDS})
-    assert type(old.reason) is str
-    assert translate_refusal(old.reason, SPANISH) == spanish
 
 
 @each_refusal
@@ -198,7 +189,7 @@ def test_faculty_forwards_translatable_refusal_fields_also_for_a_repeated_reques
     for _ in range(2):
         faculty.ask()
         [answer] = only(faculty.receive(received(payload)), AnswerProgram)
-        assert fields_of(answer.res).keys() >= NEW_FIELDS
+        assert fields_of(answer.res).keys() >= {"motivo", "valores"}
         assert translate_refusal(answer.res.reason, SPANISH) == spanish
 
 

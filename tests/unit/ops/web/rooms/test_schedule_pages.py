@@ -322,10 +322,9 @@ def test_week_without_meetings_names_the_break_and_the_next_meeting(site):
     assert "Spring break" in text and "Go to Monday, March 29" in text
 
 
-def test_released_urls_of_a_building_and_of_free_rooms_lead_to_the_grid(site):
+def test_week_of_a_building_leads_to_the_grid(site):
     assert "Monday, March 15" in site.text("/aulas/semana?edificio=A&dia=MO")
     site.get("/aulas/semana?edificio=Z", 404)
-    site.get(f"/hoy/libres?fecha={MONDAY}&hora=8", 303)
 
 
 @pytest.mark.slow
