@@ -108,7 +108,7 @@ def clients_do_not_wait_for_the_name_of_a_lost_machine(_process):
         lost = replace(with_host_name(servers[0], "lost.test"), name="lost", data=Path(sys.argv[2]))
         config = replace(cluster.config, servers=(lost, *servers))
         assert ask_position(config, time.monotonic() + WITHIN_S).seq > 0
-        assert fetch_logged_settings(config).is_active
+        assert fetch_logged_settings(config).is_known
         aulario.connect(["https://lost.test", api.url], token=api.reader).close()
         assert host_names.is_lookup_pending("lost.test")
 
@@ -127,7 +127,7 @@ def timeout_does_not_run_during_the_lookup_of_the_primary(_process):
             header = query[:2] + bytes.fromhex("8180 0001 0001 0000 0000")
             address_record = bytes.fromhex("c00c 0001 0001 0000003c 0004") + socket.inet_aton("127.0.0.1")
             name_server.sendto(header + query[12:] + address_record, client)
-        assert position.result().seq > 0 and settings.result().is_active
+        assert position.result().seq > 0 and settings.result().is_known
 
 
 @pytest.mark.slow

@@ -221,7 +221,6 @@ def test_an_impossible_replacement_is_refused(home, name, directory, message):
 @pytest.mark.parametrize(
     ("fields", "message"),
     [
-        ({"epoch": 3, "in_sync": ["a", "b"]}, "server a runs an earlier release"),
         ({"epoch": 0, "in_sync": [], "witness_generation": 0}, "has never started"),
         ({"epoch": 4, "in_sync": ["b"], "witness_generation": 1}, "run this command on machine b"),
     ],

@@ -57,7 +57,7 @@ def test_cluster_status_has_the_fields_of_the_ready_line(
     ]
 
 
-def test_process_of_an_older_release_has_no_version(config: ClusterConfig, answers: Answers) -> None:
+def test_version_is_shown_only_for_a_process_that_reports_one(config: ClusterConfig, answers: Answers) -> None:
     answers["server-a"] = {**(answers["server-a"] or {}), "version": "0.2.1"}
     assert [server["version"] for server in build_cluster_status(config, answers)["servers"]] == ["0.2.1", None]
 

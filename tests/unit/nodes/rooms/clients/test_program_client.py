@@ -85,7 +85,7 @@ def test_random_requests_cover_exactly_their_ranges() -> None:
     assert random_request(Random(7), "a") == random_request(Random(7), "a")
 
 
-def test_unanswered_request_returns_instructions_for_retrying(context: Context) -> None:
+def test_unanswered_request_ends_after_the_last_attempt(context: Context) -> None:
     silent_router = sockets.bind_request_router(context, "tcp://127.0.0.1:*", OPEN)
     timeout = AdaptiveTimeout(min_us=1, max_us=1_000_000)
     timeout.observe(200_000)

@@ -10,6 +10,7 @@ from nodes.rooms.permissions import why_forbidden
 from nodes.rooms.principals import OPERATOR, REQUESTER, faculty, web
 from nodes.rooms.wire.messages import ReleaseRequest
 from projections.rooms.commands import Answer, Reserve
+from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.domain.attribution import COMMAND, Attribution
 
 ANA = Attribution("ana", COMMAND)
@@ -19,7 +20,7 @@ HOLD = Reserve("t", 1, "Science", 1, "Optics", "open", 1, 0)
 @pytest.fixture
 def config(tmp_path):
     config = single_host_config(tmp_path, cluster_id="campus", faculties=1)
-    return replace(config, logged=LoggedSettings(True, "ruled", {7: "Added"}, 2, ("ruled",)))
+    return replace(config, logged=LoggedSettings(True, "ruled", {7: "Added"}, NEWEST_LEVEL, ("ruled",)))
 
 
 @pytest.mark.parametrize(
@@ -48,7 +49,7 @@ def test_when_a_request_bypasses_its_faculty(config, caller, faculty_id, term, k
         (SenderIdentity(web("a"), ANA, OPERATOR), OPERATOR, ANA._replace(role="operator:local")),
     ],
 )
-def test_message_names_the_person_wherever_the_servers_permit_it(config, caller, role, attribution, message):
+def test_message_names_the_person_wherever_the_servers_permit_it(caller, role, attribution, message):
     key, addressed = address(caller, role, message)
     assert (addressed.attribution or Attribution()) == attribution
     assert why_forbidden(key, addressed, 1) is None

@@ -87,7 +87,7 @@ def test_one_round_trip_request_gets_its_result_even_after_a_failover() -> None:
     assert answers(effects) == [("r1", "ACCEPTED", None)]
 
 
-def test_one_round_trip_faculty_still_acknowledges_a_proposal_from_an_older_server() -> None:
+def test_one_round_trip_faculty_still_acknowledges_a_proposal() -> None:
     faculty = Faculty(one_round_trip=True)
     faculty.heartbeat()
     faculty.ask()
@@ -777,7 +777,7 @@ def test_a10_retry_that_adds_derived_hours_and_weeks_to_its_dates_is_not_a_confl
 
 
 def test_a10_faculty_defers_to_the_server_on_a_retry_with_different_requirements(faculty: Faculty) -> None:
-    """An older client sends an import row with week numbers, and a newer one resends it with dates added."""
+    """An import row is sent with week numbers, and then resent with dates added."""
     requirements = Requirements(hours=(96, 120), weeks=0b1100)
     faculty.ask(REQUEST._replace(fit=requirements))
     faculty.receive(ACCEPTED)

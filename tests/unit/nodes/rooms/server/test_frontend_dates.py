@@ -60,7 +60,7 @@ def test_proposal_and_result_include_the_resolved_requirements(server):
     assert (result.fit.since, result.fit.details, len(result.fit.schedule)) == (TODAY, SERIES.details, 1)
 
 
-def test_start_date_before_the_term_is_not_reported_as_an_ignored_field(server):
+def test_start_date_before_the_term_is_dropped_from_the_reply(server):
     requirements = SERIES._replace(since="2027-01-04")
     result = server.book(requirements)
     assert result.fit == SERIES

@@ -201,7 +201,7 @@ def test_invalid_request_is_refused_with_the_cause(fields, reason):
 
 def test_correction_request_carries_every_field_of_the_command():
     command = CorrectPlacements("c1", "spring", "operator:ana", "leak", changes=(Change(1, "t1", "A1", "A2"),))
-    assert sent_map(correction_request(command))["tipo"] == "CAM"
+    assert sent_map(correction_request(command))["tipo"] == "COR"
     command = command._replace(since=TODAY, first=FIRST, last=LAST, dismisses=((1, "t2"),))
     assert CorrectPlacements(actor=command.actor, **correction_request(command)._asdict()) == command
 

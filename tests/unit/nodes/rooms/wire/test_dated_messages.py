@@ -7,14 +7,14 @@ import pytest
 from nodes.config.cluster import ConfigError
 from nodes.config.file import load, render_toml
 from nodes.rooms import wire
-from nodes.rooms.clients.operator_client import correction_request, payload_of
+from nodes.rooms.clients.operator_client import payload_of
 from nodes.rooms.permissions import why_forbidden
 from nodes.rooms.principals import Principal
 from nodes.rooms.server.worker_protocol import encode_job, from_tagged_tuple, pack, to_tagged_tuple, unpack
-from nodes.rooms.wire.messages import CorrectRequest, DatesRequest, InvalidMessage, PlacementsRequest, TermChangeReply
+from nodes.rooms.wire.messages import DatesRequest, InvalidMessage, PlacementsRequest, TermChangeReply
 from nodes.transport.encoding import Encoding
 from ops.config.catalog_file import create_configured_machine
-from projections.rooms.commands import Amendment, Change, CorrectPlacements, PlacementChange, Reserve, RoomPeriod
+from projections.rooms.commands import Amendment, Change, PlacementChange, Reserve, RoomPeriod
 from projections.rooms.domain.limits import PLACEMENT_CHANGES_MAX
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.periods import Period
@@ -62,15 +62,6 @@ def test_empty_or_malformed_times_are_refused(fields):
     payload = json.dumps({"tipo": "COR", "transaction_id": "t", "semester": "2026-2", "reason": "x"} | fields)
     [message] = wire.decode_requests(payload.encode()).messages
     assert isinstance(message, InvalidMessage) and message.field == list(fields)[-1]
-
-
-def test_correction_uses_the_older_cam_message_when_possible():
-    simple_correction = CorrectPlacements(
-        "t", "2026-2", "operator:ana", "x", changes=(PlacementChange(1, "a", "A-1", None),)
-    )
-    assert correction_request(simple_correction) == CorrectRequest("t", "2026-2", "x", changes=CHANGES[:1])
-    for fields in ({"at": ()}, {"allow_unplaced": True}, {"changes": CHANGES}, {"actor": "faculty:1"}):
-        assert isinstance(correction_request(simple_correction._replace(**fields)), PlacementsRequest)
 
 
 def test_a_faculty_may_only_correct_its_own_requests():

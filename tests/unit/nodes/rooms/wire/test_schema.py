@@ -116,7 +116,7 @@ def test_encoding_and_array_form_are_detected_from_the_payload() -> None:
 
 
 @both_encodings
-def test_ack_without_a_faculty_id_is_accepted_for_older_clients(encode_fields: Any) -> None:
+def test_ack_without_a_faculty_id_is_accepted(encode_fields: Any) -> None:
     assert wire.decode_requests(encode_fields(with_fields(ACK, faculty_id=...))).messages == [Answer("t1", None, True)]
 
 

@@ -26,7 +26,7 @@ def test_file_with_more_than_10000_courses_is_refused(tmp_path: Path) -> None:
     assert aulario("init", "--dir", tmp_path, "--faculties", 1, "--base-port", find_free_base_port()).returncode == 0
     file = tmp_path / "courses.csv"
     file.write_text("Program;Classrooms\n" + "".join(f"Course {n};1\n" for n in range(10_001)))
-    refused = aulario("request", "--file", file, "--faculty", 1, "--yes", "-o", "json", "--dir", tmp_path)
+    refused = aulario("import", file, "--faculty", 1, "--yes", "-o", "json", "--dir", tmp_path)
     assert (refused.returncode, refused.stdout) == (1, "")
     assert "1 of the requests would exceed a limit, the first on line 10002" in refused.stderr
     assert "at most 10000 programs (courses) in open terms" in refused.stderr

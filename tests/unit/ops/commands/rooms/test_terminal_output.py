@@ -83,7 +83,7 @@ def test_explain_accepts_an_abbreviation_and_prints_the_full_id(cluster):
 
 @pytest.mark.parametrize(
     "command",
-    ["explain 362546fd", "release 362546fd --faculty 1 --reason leak", "request --change 362546fd --seats 35"],
+    ["explain 362546fd", "release 362546fd --faculty 1 --reason leak", "change 362546fd --seats 35"],
 )
 def test_ambiguous_abbreviation_is_refused_with_the_candidates(cluster, command):
     refused = aulario(*command.split(), "--dir", cluster)

@@ -47,11 +47,11 @@ def test_empty_sections_say_what_would_fill_them(site):
 
 
 def test_percentiles_cover_the_requests_of_all_faculties_of_this_cluster(site):
-    busy, slow, older, foreign, _dead = site.config.faculties
+    busy, slow, idle, foreign, _dead = site.config.faculties
     with (
         serve_status(busy, "campus", recent_latencies_us=[(1_400, 100), (2_000, 89)]),
         serve_status(slow, "campus", recent_latencies_us=[(2_000, 1), (35_000, 8), (1_200_000, 2)]),
-        serve_status(older, "campus"),
+        serve_status(idle, "campus"),
         serve_status(foreign, "another", recent_latencies_us=[(9_000_000, 500)]),
     ):
         text = site.text("/sistema")
