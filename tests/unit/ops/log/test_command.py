@@ -394,7 +394,8 @@ def test_audit_accepts_a_released_status_for_a_transaction_that_was_released(his
     with open_log_readonly(history / "server-a") as log:
         entries = [entry for batch in log.batches() for entry in batch.entries]
     confirmed = next(entry for entry in entries if entry.type == "Confirmed")
-    append(history / "server-a", confirmed._replace(offset=0, type="Released", body=[*confirmed.body, "moved"]))
+    *fields, stamp = confirmed.body
+    append(history / "server-a", confirmed._replace(offset=0, type="Released", body=[*fields, "moved", stamp]))
     refused = {"faculty_id": 1, "transaction_id": "t1", "status": "CANCELED", "code": "RELEASED"}
     code, findings, _ = checked_against(history, refused)
     assert (code, findings["receipts"]["violations"]) == (0, [])

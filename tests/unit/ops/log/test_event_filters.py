@@ -10,7 +10,7 @@ from zipfile import ZipFile
 
 import pytest
 
-from es.codec import decode_batch, encode_batch
+from es.codec import LogEntry, decode_batch, encode_batch
 from es.machine import Event
 from es.replication import events as kernel
 from ops.log.event_criteria import ALL_EVENTS, KINDS, EventCriteria
@@ -18,9 +18,10 @@ from ops.log.event_selection import EventSelection
 from ops.text.events import build_event_row
 from ops.text.translations import LANGUAGES, get_translations
 from projections.rooms import events
-from projections.rooms.directory.events import ImportAnswersSaved
+from projections.rooms.directory.events import DirectoryActivated, ImportAnswersSaved
+from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.domain.attribution import COMMAND, Attribution
-from projections.rooms.event_encoding import attribution_of, with_attribution
+from projections.rooms.event_encoding import attribution_of, event_of, with_attribution
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.event_log import EventLogReader
 from tests.replay.kept_logs import full_history
@@ -48,13 +49,21 @@ def batches():
 
 
 @pytest.fixture(scope="module")
+def batches_of_all_types(batches):
+    """Also has the event that only old logs contain."""
+    last = batches[-1]
+    entry = LogEntry(0, events.NAME, *event_of(DirectoryActivated(), events.OPERATOR_ACTOR, "activate"))
+    return [*batches, decode_batch(encode_batch(last.epoch, last.last_seq + 1, last.hash, last.ts_us, [entry]).data)]
+
+
+@pytest.fixture(scope="module")
 def log(tmp_path_factory, batches):
     return store(tmp_path_factory.mktemp("filters") / "log", batches)
 
 
 @pytest.mark.parametrize("language", LANGUAGES)
-def test_every_event_type_has_a_kind_and_a_readable_row(batches, language):
-    history, translate, described = RequestHistory.of(batches), get_translations(language), set()
+def test_every_event_type_has_a_kind_and_a_readable_row(batches_of_all_types, language):
+    history, translate, described = RequestHistory.of(batches_of_all_types), get_translations(language), set()
     for event in EventLogReader(history).events(limit=history.seq):
         row = build_event_row(event, history, EventSelection(history, ALL_EVENTS).subject, translate)
         assert row.actor and row.lines[0] not in ("", translate("log.other", type=event.type))
@@ -62,9 +71,9 @@ def test_every_event_type_has_a_kind_and_a_readable_row(batches, language):
     assert described == ALL_TYPES == set(chain.from_iterable(KINDS.values()))
 
 
-def test_filter_by_person_finds_every_event_type_that_a_person_can_cause(batches):
+def test_filter_by_person_finds_every_event_type_that_a_person_can_cause(batches_of_all_types):
     history = RequestHistory()
-    for batch in batches:
+    for batch in batches_of_all_types:
         entries = []
         for entry in batch.entries:
             if entry.application == events.NAME and attribution_of(entry) is None:
@@ -137,8 +146,9 @@ def test_rows_give_the_duration_of_a_failover_and_the_answers_of_an_import(tmp_p
     office.change(ImportAnswersSaved("header", (1,), "program,-", meanings))
     office.change(ImportAnswersSaved("header", (1,)))
     rows = export(store(tmp_path / "log", office.batches), "--readable", "-o", "json")
-    assert [row["what"] for row in rows[-3:]] == [
+    assert [row["what"] for row in rows[-4:]] == [
         "Server b became the primary after a failover of 625 ms",
+        f"The log was set to format level {NEWEST_LEVEL}",
         "An import changed the answers kept for lists with its header; columns: program,-; "
         "Type: Workshop (lab), Online (skip the row); Room: TBA (read as: A1)",
         "An import removed the answers kept for lists with its header",

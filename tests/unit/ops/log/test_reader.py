@@ -76,10 +76,10 @@ def test_tail_follows_a_replaced_log(history: Path) -> None:
         next_line = process.stdout.readline()
         process.send_signal(signal.SIGINT)
         code, out, stderr = wait_for_exit(process)
-    assert [line.split(",")[0] for line in (header, last, next_line)] == ["seq", "7", "8"]
+    assert [line.split(",")[0] for line in (header, last, next_line)] == ["seq", "8", "9"]
     assert (code, out) == (INTERRUPTED, "")
     assert stderr.splitlines()[-1].startswith(
-        f"the log in {data_dir} was replaced: continuing in the new one after seq 7"
+        f"the log in {data_dir} was replaced: continuing in the new one after seq 8"
     )
 
 

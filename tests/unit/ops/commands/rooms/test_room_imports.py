@@ -236,7 +236,8 @@ def test_a_catalog_column_that_reserves_rooms_is_reported_and_can_be_ignored(tmp
     settings.write_text(f'catalog = "rooms.csv"\n{settings.read_text()}')
     note = aulario("config", "validate", "--dir", tmp_path).stderr
     assert f"the column 'Facultad' of {tmp_path / 'rooms.csv'} reserves 1 of 2 rooms for Ingeniería" in note
-    settings.write_text(note.rpartition(" set ")[2] + settings.read_text())
+    advice = note.rpartition(" set ")[2]
+    settings.write_text(settings.read_text().replace("catalog_reserves_rooms = true\n", advice))
     assert aulario("config", "validate", "--dir", tmp_path).stderr == ""
     rooms = json_lines(aulario("room", "list", "--dir", tmp_path, "-o", "json").stdout)
     assert [room.get("kept_for") or None for room in rooms] == [None, None]
