@@ -14,6 +14,8 @@ from es.log.lmdb_log import LmdbLog
 from nodes.replication.datadir import rebuild
 from ops.config.directory import config_in_force
 from ops.log.reader import open_log_readonly
+from projections.rooms.event_encoding import event_of, with_stamp
+from projections.rooms.events import Released
 from tests.unit.ops.command import WITHOUT_ROOT_FILE_ACCESS, aulario, json_lines
 from tests.unit.ops.log.node_logs import append, shorten
 from tests.unit.ops.log.remote_host import move_to_another_machine
@@ -394,8 +396,8 @@ def test_audit_accepts_a_released_status_for_a_transaction_that_was_released(his
     with open_log_readonly(history / "server-a") as log:
         entries = [entry for batch in log.batches() for entry in batch.entries]
     confirmed = next(entry for entry in entries if entry.type == "Confirmed")
-    *fields, stamp = confirmed.body
-    append(history / "server-a", confirmed._replace(offset=0, type="Released", body=[*fields, "moved", stamp]))
+    released = with_stamp(event_of(Released(1, "moved"), confirmed.actor, "t1"), day="2025-08-04")
+    append(history / "server-a", confirmed._make((0, confirmed.application, *released)))
     refused = {"faculty_id": 1, "transaction_id": "t1", "status": "CANCELED", "code": "RELEASED"}
     code, findings, _ = checked_against(history, refused)
     assert (code, findings["receipts"]["violations"]) == (0, [])
