@@ -14,7 +14,6 @@ from contextlib import ExitStack
 from traceback import format_exc
 from typing import IO, Any, Final, NoReturn
 
-from starlette.concurrency import run_in_threadpool
 from starlette.exceptions import HTTPException
 from starlette.responses import Response, StreamingResponse
 
@@ -96,7 +95,7 @@ class ForkedWorkerPool:
         timer = asyncio.get_running_loop().call_later(self._time_limit_s, os.kill, pid, signal.SIGKILL)
         try:
             # WNOWAIT keeps the id reserved, so no signal can reach another process.
-            await run_in_threadpool(os.waitid, os.P_PID, pid, os.WEXITED | os.WNOWAIT)
+            await asyncio.to_thread(os.waitid, os.P_PID, pid, os.WEXITED | os.WNOWAIT)
         finally:
             timer.cancel()
             os.kill(pid, signal.SIGKILL)

@@ -14,7 +14,6 @@ from projections.rooms import commands
 from projections.rooms.commands import CloseTerm, Proposal, RaiseAlert, Reinstate, Release, Reserve
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import DIRECTORY_TYPES
-from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.domain.attribution import COMMAND, PROXY, Attribution
 from projections.rooms.domain.catalog import default_catalog, positions_in
 from projections.rooms.domain.limits import Quotas
@@ -146,10 +145,7 @@ def _notes_of(history, term):
 
 def _position_probes(history, term, random):
     """Release bookings from the position of their last change, and from the one before it."""
-    if history.directory.format_level < POSITIONS_LEVEL:
-        return
-    raises = {seq: dict(history.event_summary(seq).body) for seq in history.event_seqs(types=["FormatLevelRaised"])}
-    activated_seq = min(seq for seq, body in raises.items() if body["level"] >= POSITIONS_LEVEL)
+    [activated_seq] = history.event_seqs(types=["FormatLevelRaised"])
     dated_seqs = [seq for seq, note in _notes_of(history, term).items() if note.type == "TermDated"]
     bookings = [booking for booking in history.bookings_in_rooms(term) if booking.state == "confirmed"]
     for booking in random.sample(bookings, min(2, len(bookings))):
@@ -285,7 +281,7 @@ def _retry_probes(history, exchange):
     elif row is None or isinstance(command, Release):
         yield Probe(command, {"events": [], "answer": answer, "seq": seq})
     elif _is_held(history, exchange):
-        notes = filter(None, map(history.note, range(seq, history.seq + 1)))
+        notes = filter(None, map(history.event_summary, range(seq, history.seq + 1)))
         outages_us = sum(dict(note.body)["by_us"] for note in notes if note.type == "OutageExtended")
         deadline_us = history.ts_us(seq) + command.hold_ms * 1_000 + outages_us
         assert history.deadline_us(row) == deadline_us, "the read model has the wrong deadline"

@@ -16,7 +16,7 @@ from tests.web.site import Site, Visitor
 
 SCREENS: Final = {
     "today": "/hoy",
-    "free": "/hoy/libres?hora=8&edificio=B02",
+    "free": "/aulas?desde=8:00&edificio=B02",
     "rooms": "/aulas?vista=mapa",
     "day": "/aulas?edificio=B02",
     "room": "/aulas?aula=B01-C01",

@@ -3,30 +3,48 @@
 from collections.abc import Iterable
 from datetime import datetime, time, timedelta
 from hashlib import sha256
-from typing import Final
+from typing import Final, NamedTuple
 
 from projections.rooms.directory.events import ImportStarted
 from projections.rooms.domain.moment import Moment
-from projections.rooms.domain.requirements import WHOLE_TERM
+from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.import_options import ImportOptions
-from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.imported_request import CALENDAR_DATES, ImportedRequest
 
 CONTINUATION_LIMIT: Final = timedelta(hours=12)
 """Long enough for any retry, and short enough that each nightly list is an import of its own."""
 
 
 def import_digest(requests: Iterable[ImportedRequest], options: ImportOptions) -> str:
-    """Return a digest of a list's rows and options. It ignores the day, because a retry may come after midnight."""
+    """Return a digest of a list's rows and options. It ignores the day, because a retry may come after midnight.
+
+    The log stores it, so its input must stay the same: the previous release may have made the first attempt.
+    """
     # Sets are sorted, because their order differs from process to process.
     choices = options._asdict() | {"since": options.since == WHOLE_TERM, "overruled": sorted(options.overruled)}
+    if not options.spread:
+        del choices["spread"]
     del choices["answers"]  # a retry finds them in the log
     digest = sha256(ascii(choices).encode())
     for request in requests:
-        row = request._asdict() | {"stated": sorted(request.stated or ())}
+        row = request._asdict() | {"stated": sorted({*(request.stated or ())} - {CALENDAR_DATES})}
         del row["former_keys"], row["is_spread"]  # they depend on the log, which the first attempt has changed
+        del row["has_crn"], row["member_ids"], row["former_times"]
+        if request.fit is not None:
+            row["fit"] = _DigestedRequirements(request.fit)
         digest.update(ascii(row).encode())
     return digest.hexdigest()[:32]
+
+
+class _DigestedRequirements(NamedTuple):
+    """Requirements whose text omits the trailing groups of empty fields."""
+
+    requirements: Requirements
+
+    def __repr__(self) -> str:
+        fields = map("{}={!r}".format, Requirements._fields, self.requirements.to_padded())
+        return f"Requirements({', '.join(fields)})"
 
 
 def export_digest(file_sha256: str, options: ImportOptions) -> str:

@@ -129,6 +129,11 @@ class Requirements(NamedTuple):
         end = len(bytes(map(bool, self)).rstrip(b"\0"))  # every default is false
         return self[: _STORED_LENGTHS[max(end, shortest)]]
 
+    def to_padded(self) -> tuple[Any, ...]:
+        """Like `to_stored`, but keep whole groups of fields. History snapshots and imports' digests have this form."""
+        stored_length = len(self.to_stored())
+        return self[: next((end for end in _GROUP_ENDS if end >= stored_length), stored_length)]
+
     @staticmethod
     def from_stored(values: tuple[Any, ...]) -> Requirements:
         """Reverse `to_stored`. Raises UnknownEvent for fields of a newer release, which must not be ignored."""
@@ -216,6 +221,8 @@ OLDER_LENGTHS: Final = 0, 3, 5, 6, 7
 
 FLAT_FIELDS: Final = OLDER_LENGTHS[-1]
 """The number of fields that those events store one by one. Version 6 stores all further ones in one tuple."""
+
+_GROUP_ENDS: Final = 6, 7, 18, 20
 
 _MESSAGE_FORMATS: Final[dict[str, Callable[[Any], Any]]] = {
     "hours": hour_texts,

@@ -8,7 +8,7 @@ from bisect import bisect_right
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from functools import lru_cache
 from operator import itemgetter
-from typing import Any, Final, NamedTuple
+from typing import Any, NamedTuple
 
 from es.codec import Plain
 from projections.rooms.domain.catalog import Catalog, positions_in
@@ -29,10 +29,6 @@ class Requester(NamedTuple):
     program: str
 
 
-_SNAPSHOT_LENGTHS: Final = 6, 7, 18, 20
-"""A snapshot pads `Requirements` to one of these numbers of fields if it can. Its digest depends on that."""
-
-
 class RequestParameters(NamedTuple):
     """The details of a request, and the policy that decided it.
 
@@ -48,11 +44,7 @@ class RequestParameters(NamedTuple):
     fit: Requirements | None
 
     def to_plain(self) -> Plain:
-        if self.fit is None:
-            return self
-        stored_length = len(self.fit.to_stored())
-        length = next((length for length in _SNAPSHOT_LENGTHS if length >= stored_length), stored_length)
-        return (*self[:-1], self.fit[:length])
+        return self if self.fit is None else (*self[:-1], self.fit.to_padded())
 
     @classmethod
     def from_plain(cls, *fields: Any) -> RequestParameters:

@@ -31,7 +31,7 @@ from projections.rooms.domain.term_calendar import InvalidDates
 from projections.rooms.planning.correction_preview import preview_change
 from projections.rooms.queries.undo import UndoRefused
 from tests.property.bookings import checks, lifecycles
-from tests.property.bookings.campus import OPERATOR, Campus, meetings_of, stored_section
+from tests.property.bookings.campus import OPERATOR, Campus, meetings_of
 from tests.property.bookings.model import Model, Term
 from tests.property.bookings.operations import NotApplicable, Operation, Operations
 from tests.prove.command import command, replay, start
@@ -175,11 +175,6 @@ class History:
         if operation.kept_days:
             checks.read_late_undo(self.campus, before, self.model, operation.kept_days)
         checks.read_rooms(self.campus, before, self.model)
-        if not self.campus.history.directory.is_active:  # the log then stores no series
-            for amendment in getattr(operation.command, "amendments", ()):
-                name = amendment.transaction_id
-                section, requirements = self.model.sections[name], self.campus.booking(name).requirements
-                self.model.sections[name] = stored_section(section, self.model.terms[section.term], requirements)
         operation.check_rooms(before, self.model)
         self.model.owners()
         checks.check_past(before, self.model, operation.stated_days)

@@ -10,6 +10,7 @@ import pytest
 
 from ops.services.imports.continuation import import_digest
 from projections.rooms.audit.checker import check_rooms
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.planning.imported_request import ImportedRequest
 from tests.laws.campus import TERM, Campus, opened_campus, run_command
@@ -198,6 +199,8 @@ def test_preview_and_copy_report_all_rooms_and_missing_seats():
 def test_digest_without_the_option_is_the_released_one():
     requests = [ImportedRequest(2, "id", 1, "Art", 1, 0)]
     assert import_digest(requests, ImportOptions()) == "fb16f08015cbc5706a82067eaf46347a"
+    with_title = requests[0]._replace(fit=Requirements(30, details=(("title", "Art"),)))
+    assert import_digest([with_title], ImportOptions()) == "d2164e29cab33a3aa513f2f73b57e06c"
     assert import_digest(requests, ImportOptions(spread=True)) != import_digest(requests, ImportOptions())
 
 
