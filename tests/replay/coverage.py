@@ -39,7 +39,7 @@ REQUIRED = {
     "OutageExtended 1",
     "lost",
     "discarded events",
-}
+} - {"DirectoryActivated 1"}  # only the stored logs have it
 CONSTANTS = {
     **dict.fromkeys(
         (f"{event}: Requirements.{name}" for event in ("Reserved", "Denied") for name in _AMENDED_FIELDS),
@@ -48,6 +48,15 @@ CONSTANTS = {
     **dict.fromkeys(
         (f"command: Requirements.{name}" for name in (*_AMENDED_FIELDS, "schedule", "name")),
         "a request's message has no such field",
+    ),
+    **dict.fromkeys(
+        (
+            "command: FormatLevelRaised.level",
+            "FormatLevelRaised: FormatLevelRaised.level",
+            "history: Directory.format_level",
+            "state: Directory.format_level",
+        ),
+        "the primary writes only one level; the stored logs have the others",
     ),
     "command: TimeZoneChosen.previous": "the primary sets it",
     "stamp: Attribution.role": "it is logged only as the actor",

@@ -19,7 +19,7 @@ from tests.replay.history_checks import check_every_operation, check_long_histor
 
 SEEDS = (0, 1, 2, 3, 4)
 OPERATIONS = 60
-LONG_SEEDS = (22, 28, 29, 38)
+LONG_SEEDS = (6, 22, 28, 29, 38)
 LONG_OPERATIONS = 250
 
 

@@ -63,7 +63,7 @@ class Campus:
                 time_in_zone=lambda zone, _: datetime.combine(self.today, self.time_of_day, zone),
             )
         )
-        self.send(ChangeDirectory("activate", FormatLevelRaised(NEWEST_LEVEL), OPERATOR), is_recorded=False)
+        self.send(ChangeDirectory("activate", FormatLevelRaised(NEWEST_LEVEL), OPERATOR))
 
     def send(self, command, is_recorded=True):
         """Execute a command. Return its answer and the number of its event, or 0 if nothing was logged."""
