@@ -92,8 +92,6 @@ class RegistryAnswer(NamedTuple):
     epoch: int = 0
 
 
-Outcome = RegistryAnswer
-
 _DONE: Final = RegistryAnswer(OK)
 
 

@@ -287,7 +287,6 @@ class ListImport:
             self._changeable_faculties(),
             self.bypasses_faculties,
             keeps_rooms=self.parsed_file.keeps_rooms,
-            follows_steps=True,
             releasable=self._releasable_ids,
             exported=self.parsed_file.exported,
             roomless_sections=self.parsed_file.roomless_sections,

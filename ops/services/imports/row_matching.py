@@ -118,7 +118,6 @@ class TermRequests:
             self._import_history,
             unreadable_row_sections(parsed_file),
             keeps_rooms=parsed_file.keeps_rooms,
-            follows_steps=True,
             roomless_sections=parsed_file.roomless_sections,
         )
         outcomes = list(state.outcomes_in(state.term))

@@ -66,7 +66,6 @@ class ListContext(NamedTuple):
     faculty_ids: The faculties whose bookings the sender may change; None for all.
     is_operator: False if the requests go through faculty processes, so that a term's rules apply to them.
     keeps_rooms: Whether the list's rooms are kept, even if no row names one.
-    follows_steps: Whether the sender follows `ListPreview.steps`, so that they may come in any order.
     releasable: When an import is planned again, the transaction ids of the bookings that its first preview showed as
         missing, or as having a missing member. No other is released.
     exported: If the list is an export of this term, the keys of the bookings that stay as they are. A request with
@@ -82,7 +81,6 @@ class ListContext(NamedTuple):
     faculty_ids: Collection[int] | None = None
     is_operator: bool = True
     keeps_rooms: bool = False
-    follows_steps: bool = False
     releasable: Collection[str] | None = None
     exported: Collection[tuple[int, str]] | None = None
     roomless_sections: Collection[RoomlessSection] = frozenset()

@@ -218,7 +218,7 @@ class ImportPreview:
         # What remains of a cross-listed class is tried like a row, although the list has none for it.
         remainders = {index: preparer.prepare(index, row) for index, row in enumerate(comparison.remainders, len(rows))}
         booking_changes = BookingChanges(dry_run, term, options, rows | remainders, comparison)
-        changes = booking_changes.apply(context.follows_steps, context.books_around_dates)
+        changes = booking_changes.apply(context.books_around_dates)
         rows = {index: changes.rows[index] for index in rows}
         preview = with_steps(preview, changes)
         preview = preview._replace(missing_members=list(preparer.describe_missing_members(comparison, changes.rows)))

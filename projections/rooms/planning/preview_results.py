@@ -201,8 +201,7 @@ class ListPreview(NamedTuple):
     """The previewed result of a whole import, and the steps that produce it.
 
     `rows` is in file order; the other sequences of numbers are indexes into it. Send the import in these steps, each
-    after the previous one has finished: `withdrawn_bookings`, `amendments`, `replacements`, `room_changes`, `first`,
-    `moves`, `planned`, `last`. With `ListContext.follows_steps`, `steps` takes the place of the second to fourth.
+    after the previous one has finished: `withdrawn_bookings`, `steps`, `first`, `moves`, `planned`, `last`.
 
     amendments: The amendments of each correction.
     room_changes: The corrections that move bookings to the rooms that their rows name, or back to their own.

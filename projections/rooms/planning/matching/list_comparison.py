@@ -128,7 +128,7 @@ class ListComparison:
         answered_keys = {key for key, _ in self._options.answers}
         questioned = [each for each in bookings if each.origin.question or each.request.key in answered_keys]
         self.answers = RowAnswers(rows, [*bookings, *withdrawn], self._options, self._context.history)
-        unfinished = find_unfinished_bookings(bookings, self._outcomes) if self._context.follows_steps else {}
+        unfinished = find_unfinished_bookings(bookings, self._outcomes)
         self._comparer = RowComparer(
             self._term,
             self._options,
@@ -196,7 +196,7 @@ class ListComparison:
                     self.questioned.append(booking.request.key)
 
     def _find_askable_bookings(self, bookings: Sequence[TermBooking]) -> list[TermBooking]:
-        if not (self._context.is_operator and self._context.follows_steps) or self._is_term_over:
+        if not self._context.is_operator or self._is_term_over:
             return []
         own = [each for each in bookings if each.has_origin and each.origin.list_name == self._options.list_name]
         return [booking for booking in own if booking.is_active and self._comparer.may_amend(booking)]
@@ -367,8 +367,7 @@ class ListComparison:
         successors = {seq: booking for booking in bookings if booking.is_active for seq in booking.origin.replaces}
         remainders: list[ListRow] = []
         for booking, members in self.missing_members.items():
-            may_replace = self._context.follows_steps and self._comparer.may_amend(booking)
-            if booking in self._pairing.paired or not may_replace:
+            if booking in self._pairing.paired or not self._comparer.may_amend(booking):
                 continue
             index = first_index + len(remainders)
             row = replace(without_members(row_of_booking(booking, index), members, ()), former=[booking])

@@ -249,7 +249,7 @@ class RowComparer:
         for booking in earlier:
             self._keep_answered_fields(row, booking)
         edited = [booking for booking in earlier if self.inheritance.was_released_with_edits(booking)]
-        may_correct = self._context.is_operator and self._context.follows_steps and not self._is_term_over
+        may_correct = self._context.is_operator and not self._is_term_over
         if not (edited and may_correct and all(map(self.may_amend, edited))):
             # If the row names no room, or one that is taken, the rest of the timetable should not change either.
             rooms = {room for booking in earlier if booking.origin.has_kept_rooms for room in booking.outcome.positions}
@@ -369,7 +369,7 @@ class RowComparer:
             if self._overlapping_manual_bookings(row):  # someone has booked the section again
                 return self._compare_new_row(row)
         elif self._is_settled_by_hand(row, booking):
-            if booking.outcome.seq in (self._context.history.open_denials or ()) and self._context.follows_steps:
+            if booking.outcome.seq in (self._context.history.open_denials or ()):
                 self.settled_denials[row.index] = booking.request.key
             return self._compare_new_row(row)
         is_dismissed = booking.outcome.seq in self._context.history.dismissed

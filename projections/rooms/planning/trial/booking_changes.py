@@ -116,13 +116,13 @@ class BookingChanges:
                 self._before[key[1]] = self._dry_run.booking(*key)
                 self._superseded[index] = row.booking.as_superseded(self._term, self._options.since)
 
-    def apply(self, follows_steps: bool, books_around_dates: bool = False) -> AppliedChanges:
+    def apply(self, books_around_dates: bool = False) -> AppliedChanges:
         """Amend, replace, move and seat bookings until nothing more finds a room. See `ListContext` for the options."""
-        self._books_around_dates = books_around_dates and follows_steps
-        self._change_bookings(follows_steps)
-        # Other senders would apply these corrections to all dates. Seating a class frees its small room for others.
-        while follows_steps and self._seat_classes():
-            self._change_bookings(follows_steps)
+        self._books_around_dates = books_around_dates
+        self._change_bookings()
+        # Seating a class frees its small room for others.
+        while self._seat_classes():
+            self._change_bookings()
         self._record_cancelled_dates()
         self._finish_returning_rows()
         self._mark_unfinished_rows()
@@ -135,21 +135,19 @@ class BookingChanges:
         awaited_rooms = {move.request.key: move.room for move in self._moves.values() if not move.amendment.origin}
         return AppliedChanges(self._rows, self._steps, awaited_rooms)
 
-    def _change_bookings(self, follows_steps: bool) -> None:
+    def _change_bookings(self) -> None:
         while self._amendments or self._exchanges or self._moves:
             step_count = len(self._steps)
             self._amend()
-            while self._replace(moves_at_once=follows_steps):
+            while self._replace():
                 pass
             self._change_rooms()
             if self._exclude_displaced_meetings():
                 self._change_rooms()
-            if not follows_steps:  # such a sender sends each kind of step once, so there can be no second round
-                break
             if len(self._steps) == step_count:
                 # Nothing else succeeded. A replacement may still fit into the room of the booking that it replaces.
                 may_release_first = self._options.releases_missing
-                if may_release_first and self._replace(moves_at_once=True, may_release_first=True):
+                if may_release_first and self._replace(may_release_first=True):
                     continue
                 if not (self._books_around_dates and self._use_nearly_free_rooms(may_release_first)):
                     break
@@ -162,9 +160,9 @@ class BookingChanges:
 
         This is the last resort, because any other change might have freed a room on those dates.
         """
-        if self._amend_around_dates() or self._replace(moves_at_once=True, books_around_dates=True):
+        if self._amend_around_dates() or self._replace(books_around_dates=True):
             return True
-        if may_release_first and self._replace(moves_at_once=True, may_release_first=True, books_around_dates=True):
+        if may_release_first and self._replace(may_release_first=True, books_around_dates=True):
             return True
         return self._move_around_dates()
 
@@ -263,9 +261,7 @@ class BookingChanges:
                 else:
                     self._finish_amendment(index)
 
-    def _replace(
-        self, *, moves_at_once: bool, may_release_first: bool = False, books_around_dates: bool = False
-    ) -> bool:
+    def _replace(self, *, may_release_first: bool = False, books_around_dates: bool = False) -> bool:
         """Try the remaining replacements, and return whether any succeeded."""
         rows = self._rows
         exchanges, self._exchanges = self._exchanges, []
@@ -292,10 +288,10 @@ class BookingChanges:
                 result = self._dry_run.reserve(row.wish, None, self._term.name)
                 self._steps.append(ReplacementStep([row._replace(result=result)], ()))
             for index in sorted(indexes, key=lambda index: -rows[index].wish.requirements.seats):
-                self._place_new_booking(index, moves_at_once=moves_at_once)
+                self._place_new_booking(index)
         return len(self._exchanges) < len(exchanges)
 
-    def _place_new_booking(self, index: int, *, moves_at_once: bool) -> None:
+    def _place_new_booking(self, index: int) -> None:
         """Give a replacement its chosen or former rooms, and let its other meetings wait for the named room."""
         row = self._rows[index]
         staying = NEVER
@@ -304,8 +300,7 @@ class BookingChanges:
             self._rows[index] = row._replace(seq=0, is_returning=index in self._released)
             self._apply_listed_enrollment(index)
             self._displaced.append(index)
-            if moves_at_once:  # before a later replacement takes the room
-                staying = self._return_to_former_rooms(index)
+            staying = self._return_to_former_rooms(index)  # before a later replacement takes the room
             chosen_rooms = self._dry_run.booking(*row.wish.key).rooms_during(staying)
             self._unseated[row.wish.key] = ALWAYS - union(chosen_rooms.values())
         if row.original is not None or not self._follows_named_room(index):

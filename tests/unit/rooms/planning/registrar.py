@@ -130,7 +130,6 @@ class Registrar:
             unreadable_row_sections(imported),
             faculty_ids,
             keeps_rooms=keeps_rooms,
-            follows_steps=True,
             roomless_sections=imported.roomless_sections,
         )
         dry_run = ImportPreview(machine, self.seq, self.driver.now_us, FACULTIES)

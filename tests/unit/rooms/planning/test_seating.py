@@ -14,8 +14,7 @@ from ops.services.imports.list_import import ListImport
 from ops.services.imports.log_access import LocalImportLog
 from ops.services.imports.term_for_import import term_details
 from ops.services.plans import Actor
-from projections.rooms.planning.import_options import ImportOptions, ListContext
-from projections.rooms.planning.preview import ImportPreview
+from projections.rooms.planning.import_options import ImportOptions
 from tests.laws.calls import Caller
 from tests.laws.campus import TERM, run_command
 from tests.laws.memory_server import crashing_after
@@ -208,19 +207,6 @@ def test_faculty_continues_an_import_while_the_past_is_locked(office):
     assert (meeting.size, meeting.rooms) == (45, ("Small",))
     import_as_faculty(GROWN)
     assert [office.rooms("Art", day(week, "Th")) for week in (1, 3)] == [["Small"], ["Medium"]]
-
-
-def test_sender_that_does_not_follow_steps_gets_no_correction_for_some_dates(office):
-    send(office, FULL_MONDAYS + ART.format(20, "Mo Th 8-10"))
-    faculties = Caller("").config.faculty_names()
-    requests = read_list((HEADER + GROWN).encode(), ListOptions(TERM, faculties)).requests
-    for follows_steps in False, True:
-        driver = office.campus.copy().driver
-        trial = ImportPreview(driver.machine, office.campus.history.seq, office.campus.driver.now_us, faculties)
-        preview = trial.run(
-            requests, TERM, ImportOptions(replaces=None), context=ListContext(follows_steps=follows_steps)
-        )
-        assert (len(preview.amendments), len(preview.room_changes)) == (1, int(follows_steps))
 
 
 def test_continued_import_leaves_a_class_that_was_corrected_since(office):
