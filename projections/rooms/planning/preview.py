@@ -21,7 +21,7 @@ from projections.rooms.planning.preview_results import (
 from projections.rooms.planning.solver.plan_types import Progress
 from projections.rooms.planning.solver.planner import plan_rooms
 from projections.rooms.planning.term_bookings import Outcomes, TermBooking
-from projections.rooms.planning.trial.booking_changes import BookingChanges, with_steps
+from projections.rooms.planning.trial.booking_changes import BookingChanges
 from projections.rooms.planning.trial.dry_run import DryRun
 from projections.rooms.planning.trial.partial_rooms import rows_with_nearly_free_rooms, rows_with_partial_rooms
 from projections.rooms.planning.trial.preview_rows import RowPreparer
@@ -220,7 +220,7 @@ class ImportPreview:
         booking_changes = BookingChanges(dry_run, term, options, rows | remainders, comparison)
         changes = booking_changes.apply(context.books_around_dates)
         rows = {index: changes.rows[index] for index in rows}
-        preview = with_steps(preview, changes)
+        preview = preview._replace(steps=changes.steps)
         preview = preview._replace(missing_members=list(preparer.describe_missing_members(comparison, changes.rows)))
 
         over_capacity = context.history.over_capacity

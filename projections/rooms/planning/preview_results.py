@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from datetime import date
 from typing import NamedTuple, TypeAlias
 
-from projections.rooms.commands import ACCEPTED, Amendment, Change, CorrectPlacements, Result
+from projections.rooms.commands import ACCEPTED, Change, CorrectPlacements, Result
 from projections.rooms.decisions.blocking_requests import HeldRoom
 from projections.rooms.domain.clashes import Clash
 from projections.rooms.domain.date_scope import date_scope, is_term_over
@@ -203,9 +203,6 @@ class ListPreview(NamedTuple):
     `rows` is in file order; the other sequences of numbers are indexes into it. Send the import in these steps, each
     after the previous one has finished: `withdrawn_bookings`, `steps`, `first`, `moves`, `planned`, `last`.
 
-    amendments: The amendments of each correction.
-    room_changes: The corrections that move bookings to the rooms that their rows name, or back to their own.
-    replacements: The changed rows to request one by one, each with the allocations to release once it has its rooms.
     first: The other requests that are not part of `plan`; without a plan, all of them.
     planned: The sections with a planned room, and the requests that were sent before.
     last: The sections without a planned room, so that their denial is logged and can be explained; then spread rows.
@@ -237,14 +234,11 @@ class ListPreview(NamedTuple):
     may_move: bool = False
     moves_refused: str | None = None
     is_plan_dropped: bool = False
-    amendments: Sequence[Sequence[Amendment]] = ()
-    replacements: Sequence[tuple[int, Sequence[SupersededAllocation]]] = ()
     calendar: TermCalendar | None = None
     missing: Sequence[UnpairedBooking] = ()
     unlisted: Sequence[UnpairedBooking] = ()
     unclear: Sequence[tuple[tuple[int | None, str], UnpairedBooking]] = ()
     seq: int = 0
-    room_changes: Sequence[CorrectPlacements] = ()
     continuable: Mapping[str, str] = frozendict()
     steps: Sequence[CorrectPlacements | ReplacementStep] = ()
     missing_members: Sequence[UnlistedMember] = ()

@@ -19,8 +19,8 @@ from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.planning.matching.comparison_results import Conflict
 from projections.rooms.planning.matching.list_comparison import ListComparison
 from projections.rooms.planning.matching.row_changes import FACULTY, ROOM, ROOMS, TIMES, FieldChange
-from projections.rooms.planning.preview_results import ListPreview, PreviewRow, ReplacementStep, RowsByIndex
-from projections.rooms.planning.term_bookings import MeetingsByBooking, SupersededAllocation
+from projections.rooms.planning.preview_results import PreviewRow, ReplacementStep, RowsByIndex
+from projections.rooms.planning.term_bookings import MeetingsByBooking
 from projections.rooms.planning.trial.amendment_batches import RowAmendment, amend_in_batches
 from projections.rooms.planning.trial.dry_run import NO_CORRECTION, DryRun
 from projections.rooms.planning.trial.former_rooms import restore_rooms
@@ -454,27 +454,6 @@ class BookingChanges:
                     rows[index] = rows[index]._replace(
                         is_amended=False, is_known=True, seq=comparison.booking.outcome.seq
                     )
-
-
-def with_steps(preview: ListPreview, changes: AppliedChanges) -> ListPreview:
-    """Return the preview with the steps, also sorted by kind for senders that do not follow `steps`."""
-    steps = changes.steps
-    amendments, room_changes = [], []
-    replacements: list[tuple[int, Sequence[SupersededAllocation]]] = []
-    indexes = {row.wish.key: index for index, row in changes.rows.items()} if steps else {}
-    for step in steps:
-        if isinstance(step, ReplacementStep):
-            parts = [indexes[row.wish.key] for row in (*step.parts, *step.retries) if row.wish.key in indexes]
-            # The old bookings are released only once the last part has its room.
-            replacements += [(index, []) for index in parts[:-1]]
-            replacements.append((parts[-1], step.replaced))
-        elif step.changes or step.exact:
-            room_changes.append(step)
-        elif step.amendments:
-            amendments.append(list(step.amendments))
-    return preview._replace(
-        steps=steps, amendments=amendments, replacements=replacements, room_changes=tuple(room_changes)
-    )
 
 
 def _mark_refused(row: PreviewRow, refusal: Result) -> PreviewRow:

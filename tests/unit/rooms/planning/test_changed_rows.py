@@ -72,7 +72,7 @@ def test_a_long_list_is_amended_and_undone_in_one_correction():
     rows = "\n".join(f"Art,{room}-{number},{{0}},{hours}," for room in "ab" for number, hours in enumerate(times))
     registrar.send(rows.format(20), in_order=True)
     names_before = registrar.rooms()
-    [batch] = registrar.send(rows.format(21), in_order=True).amendments
+    [batch] = (step.amendments for step in registrar.send(rows.format(21), in_order=True).steps)
     assert len(batch) == 500
     history = RequestHistory.of(registrar.driver.batches)
     request = correction_request(undo := inverse_of(history, history.seq, "undo", OPERATOR, "wrong file"))

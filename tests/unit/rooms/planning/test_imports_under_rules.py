@@ -60,9 +60,9 @@ def test_a_coordinator_s_import_keeps_the_meetings_that_have_begun(registrar):
     old_rows = "Ended,1,20,We 7-8,,\nRunning,1,20,We 8-12,,\nLater,1,20,We 10-11,,\n"
     registrar.send(old_rows, HEADER, since=TODAY, by_faculty=True)
     new_rows = old_rows.replace("We", "Fr")
-    for number, batch in enumerate(registrar.preview(new_rows, HEADER, since=TODAY, by_faculty=True).amendments):
+    for number, step in enumerate(registrar.preview(new_rows, HEADER, since=TODAY, by_faculty=True).steps):
         correction = CorrectPlacements(f"batch {number}", TERM, "faculty:1", "new list", since=TODAY)
-        registrar.driver.do(correction._replace(amendments=tuple(batch)))
+        registrar.driver.do(correction._replace(amendments=step.amendments))
     days = {}
     for booking in registrar.history.bookings(TERM):
         meetings = booking.dated_times(Times.of(booking.hours)).occurrences()
