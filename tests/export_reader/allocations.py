@@ -1,4 +1,4 @@
-"""Compute all allocations from the exported events of a log, for programs that read `aulario log export`.
+"""Compute all allocations from the exported events of a log, to check that `aulario log export` is complete.
 
 The results equal those of `projections.rooms.queries.allocations`, which commands and pages use.
 """
