@@ -2,6 +2,7 @@
 
 import pytest
 
+from ops.web.actions.import_archive import FileStore
 from tests.web.client import Upload
 from tests.web.uploads import open_term
 
@@ -38,3 +39,25 @@ def test_encoding_is_kept_while_the_columns_are_chosen(site, browse, tmp_path):
     page.click("Vista previa")
     assert "Diseño" in page.text("main")
     assert not page.count("#encodings")
+
+
+def test_preview_in_a_wrong_encoding_leaves_the_stored_file_of_the_import(site, browse, tmp_path):
+    open_term(site, "wrong", "Room,Seats\nW-1,40\n", tmp_path)
+
+    text = "Asignatura;Grupo;Estudiantes;Horario;Docente\r\nÓptica;01;20;Mi 14-16;Núñez\r\n"
+
+    def preview(button):
+        page = browse("/pedir/lista")
+        page.select("#periodo", "wrong")
+        page.select("#facultad", "Ciencias")
+        page.upload("#archivo", Upload("lista.csv", text.encode("cp1252")))
+        page.click("Vista previa")
+        page.click(next(label for label in page.texts("#encodings button") if button in label))
+        return page
+
+    imported = preview("Windows-1252")
+    imported.click("Reservar aula para un grupo")
+    assert "conflicto" in preview("Windows-1251").text("main")
+    key = imported.find("a[href*='/periodos/archivos/']")["href"].rpartition("/")[2]
+    _, stored_file = FileStore(site.cluster.directory).load(key)
+    assert stored_file.encoding == "windows-1252"

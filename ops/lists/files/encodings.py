@@ -33,6 +33,7 @@ _WORD: Final = re.compile(rb"[0-9@-\xff]+")
 
 _SAMPLED_BYTES: Final = 200_000
 _SAMPLED_WORDS: Final = 500
+_SAMPLE_BYTES_MIN: Final = 3
 _SAMPLE_CHARS_MAX: Final = 30
 
 
@@ -110,7 +111,10 @@ def _read_samples(data: bytes) -> Mapping[str, str]:
         # A no-break space is not printable, so it would make the right encoding look wrong.
         return {encoding: text.replace("\N{NO-BREAK SPACE}", " ") for encoding, text in texts.items()}
 
-    return max(map(read_word, _non_ascii_words(data)), key=lambda samples: len(set(samples.values())), default={})
+    words = _non_ascii_words(data)
+    # Nobody can judge a lone letter, as in `Ñ-101`.
+    words = [word for word in words if len(word) >= _SAMPLE_BYTES_MIN] or words
+    return max(map(read_word, words), key=lambda samples: len(set(samples.values())), default={})
 
 
 def _non_ascii_words(data: bytes) -> list[bytes]:

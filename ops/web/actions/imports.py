@@ -170,6 +170,15 @@ class ImportJob(ListImport):
         threading.Thread(target=self._plan_in_background, args=(earlier_preview,), daemon=True).start()
         await self.wait_for_preview(PLANNING_PATIENCE_S if self.parsed_file.has_hours else PREVIEW_WAIT_S)
 
+    @property
+    def matches_bookings(self) -> bool:
+        """Whether the file has nothing to send, and may replace the stored one without a confirmation."""
+        if self.preview is None or self.preview.rows_to_send:
+            return False
+        # A wrong encoding garbles names, which then conflict with their bookings.
+        has_stated_encoding = self.file is not None and self.file.encoding is not None
+        return not (has_stated_encoding and any(row.is_refused for row in self.preview.rows))
+
     async def store_file(self, store: FileStore) -> None:
         """Store the uploaded file for download. A failure does not stop the import."""
         file, self.file = self.file, None

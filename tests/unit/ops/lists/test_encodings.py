@@ -51,6 +51,10 @@ def test_sample_is_a_word_that_tells_similar_encodings_apart() -> None:
     assert next(iter(samples.items())) == ("windows-1252", "£ódŸ")
 
 
+def test_sample_is_a_word_and_not_a_lone_letter() -> None:
+    assert refusal(room_list("Ñ-101 Salón", "cp1252")).samples["windows-1252"] == "Salón"
+
+
 def test_sample_shows_a_no_break_space_as_a_space() -> None:
     assert refusal(room_list("Aula\N{NO-BREAK SPACE}1", "cp1252")).samples["windows-1252"] == "Aula 1"
 

@@ -288,7 +288,7 @@ class _ImportPages:
             raise HTTPException(404, translations_for(request)("lists.gone"))
         if not job.parsed_file.has_hours:
             await job.wait_for_preview()
-        if job.preview and not job.preview.rows_to_send and not _forbidden_faculties(job, self._config, person):
+        if job.matches_bookings and not _forbidden_faculties(job, self._config, person):
             await job.store_file(FileStore(self._directory))  # nothing is left to send, but the user may want the rooms
         if job.planning_progress is not None or job.is_sending:
             return self._render_import(request, job)
