@@ -8,6 +8,7 @@ from es.log.lmdb_log import LmdbLog
 from ops.lab.scratch_directory import find_free_base_port
 from tests.api.feeds import grants_of
 from tests.process.running_cluster import aulario, wait_for
+from tests.unit.rooms.driver import Driver
 from tests.unit.rooms.spring_campus import TODAY
 from tests.web.public_site import DAY, campus_with
 from tests.web.site import pages_of
@@ -15,7 +16,10 @@ from tests.web.site import pages_of
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
-    directory, campus = tmp_path_factory.mktemp("c"), campus_with("Arts", 7)
+    directory = tmp_path_factory.mktemp("c")
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Driver, "format_level", 0)  # the pages then expect no primary
+        campus = campus_with("Arts", 7)
     assert aulario("init", "--dir", directory, "--faculties", 2, "--base-port", find_free_base_port()).returncode == 0
     with (directory / "aulario.toml").open("a") as file:
         file.write("\n[web]\npublic_timetable = true\n")

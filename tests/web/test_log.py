@@ -132,6 +132,7 @@ def test_verification_badge_shows_the_range_of_altered_events(tmp_path: Path) ->
 def history_of(program: str) -> Sequence[Batch]:
     """Return a log in which one program has rooms."""
     driver = Driver(RoomsMachine(default_catalog()))
+    driver.format_level = 0  # the pages then expect no primary
     driver.begin_epoch()
     driver.allocate("t1", 7, 2, program=program)
     return driver.batches

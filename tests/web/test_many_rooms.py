@@ -31,6 +31,7 @@ class University:
             building = f"B{1 + number % BUILDINGS:02d}"
             rooms.append(Room(f"{building}-C{1 + number // BUILDINGS:03d}", "classroom", building, 40))
         self._driver = Driver(RoomsMachine(Catalog.of(sorted(rooms))))
+        self._driver.format_level = 0  # the pages then expect no primary
         self._driver.begin_epoch()
         self._term = config_in_force(directory).term
         self._log = LmdbLog.open(directory / "server-a")

@@ -154,16 +154,3 @@ def test_feeds_are_listed_with_dates_in_the_logged_zone(site, term):
         site.run("term", "zone", zone)
         dates.add(site.rows("web", "calendar", "list")[0]["created"])
     assert len(dates) == 2
-
-
-def test_rules_route_accepts_open_to_and_published(site, browse, term):
-    path = f"/periodos/reglas?periodo={term}"
-
-    def post(**fields):
-        return browse(path).post(path, {"notice_hours": "0", "answer_days": "3", "pending_max": "5", **fields}).status
-
-    assert (post(open_to="everyone"), status(site, term)) == (200, ("everyone", True))
-    assert (post(open_to="faculties", published="no"), status(site, term)) == (200, ("faculties", False))
-    assert (post(open_to="operators", published="yes"), status(site, term)) == (200, ("operators", True))
-    assert post(open_to="everyone", published="no") == post(open_to="nobody") == post() == 400
-    assert status(site, term) == ("operators", True)

@@ -103,6 +103,7 @@ def test_term_rooms_can_be_imported_from_a_file(visit, browse):
     file = {"name": "aulas.csv", "mimeType": "text/csv", "buffer": ROOMS.encode("windows-1252")}
     page.locator("#archivo").set_input_files(file)
     page.get_by_role("button", name="Vista previa").click()
+    expect(page.locator("#encodings")).to_be_visible()
     visit.check_look(page, "encodings")
     page.get_by_role("button", name="Salón Windows-1252").click()
     expect(page.locator("h1")).to_have_text("3 aulas para el periodo 2030-1")

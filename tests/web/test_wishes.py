@@ -64,9 +64,10 @@ def test_retry_form_of_a_denied_request_keeps_its_cross_listed_names(browse):
     assert page.text(".given")
 
 
-def test_retry_form_of_a_denied_request_keeps_its_details(browse):
-    page = browse("/pedir?facultad=2&programa=Orquesta&salones=999&detalles=contact%09Ana%09title%09a%3Db+%3Ci%3E")
-    page.submit()
+def test_retry_form_of_a_denied_request_keeps_its_details(site, browse):
+    details = "--detail", "contact=Ana", "--detail", "title=a=b <i>"
+    [denial] = site.rows("request", "--faculty", 2, "Orquesta", 999, 0, *details, code=1)
+    page = browse(f"/solicitudes/{denial['recibo']['seq']}")
     page.click("Solicitar de nuevo")
     assert page.is_checked("contact: Ana; title: a=b <i>") and "Ana" not in page.url
     page.fill("#salones", "many")

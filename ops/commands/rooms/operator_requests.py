@@ -45,7 +45,7 @@ from ops.config.cluster_options import ClusterOptions
 from ops.services.server_requests import exit_status_of, is_unanswered
 from ops.text.formatting import format_count, printable_text
 from ops.text.output_formats import JSON
-from projections.rooms.commands import NOT_FREE, RELEASED
+from projections.rooms.commands import NOT_FREE, RELEASED, CorrectPlacements
 
 FACULTY_ID = click.IntRange(0, ID_MAX)
 
@@ -217,6 +217,9 @@ def _reply_lines(
 
 def _is_more_than_plain_move(request: _Request) -> bool:
     """Return whether a correction does more than move sections for the rest of the term."""
-    if not isinstance(request, PlacementsRequest):
+    if (
+        not isinstance(request, PlacementsRequest)
+        or CorrectPlacements(actor="", **request._asdict()).is_simple_correction
+    ):
         return False
     return not request.since or bool(request.at or request.last or request.amendments or request.allow_unplaced)

@@ -117,7 +117,7 @@ class LogFollower:
         self._servers = config.servers
         self.primary = PrimaryLink(config, interface_name or config.servers[0].name)
         self.positions = PositionTracker(config, self.primary, self._catch_up_to)
-        """Started once the log has been read, but never with NATS."""
+        """Started once the log of a cluster that has served has been read, but never with NATS."""
         self.history = _load_newest_snapshot(config)
         self.history.zone = None if config.time_zone is None else ZoneInfo(config.time_zone)
         self._apply_logged_settings()
@@ -255,14 +255,18 @@ class LogFollower:
             return "the web server is still reading the log"
         if self.positions.is_started:
             return self.positions.why_not_recent()
-        return self.primary.why_behind(self.history.seq)
+        if self._config.logged.is_known:
+            return self.primary.why_behind(self.history.seq)
+        # No primary has served yet, so the local log lacks nothing.
+        is_live = time.monotonic() - self._last_live_monotonic_s < FRESH_S
+        return None if is_live else "the web server cannot read the log"
 
     def is_unconfirmed(self) -> bool:
         """Return whether pages must warn that no primary has confirmed the read model."""
         if self.positions.is_started:
             return self.positions.failure is not None
         # A new interface has yet to connect to the primary.
-        if not self._has_caught_up or self.is_connecting():
+        if not self._has_caught_up or not self._config.logged.is_known or self.is_connecting():
             return False
         return self.why_not_ready() is not None
 
@@ -346,7 +350,7 @@ class LogFollower:
         self._start_asking_if_caught_up()
 
     def _start_asking_if_caught_up(self) -> None:
-        if self.has_caught_up() and not self._config.engine:
+        if self.has_caught_up() and self.history.directory.is_active and not self._config.engine:
             self.positions.start()
 
     async def _apply_update_measuring_cpu(self, name: str, update: LogUpdate) -> float:
