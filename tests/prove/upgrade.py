@@ -169,7 +169,7 @@ def _ready_primary(config: ClusterConfig) -> dict[str, Any] | None:
 
 
 def _last_seq(config: ClusterConfig) -> int:
-    return max(int(server["commit_seq"]) for server in fetch_cluster_status(config)["servers"])
+    return max(int(server["seq"]) for server in fetch_cluster_status(config)["servers"])
 
 
 def _lacks_comparison(config: ClusterConfig, first_seq: int) -> str | None:
