@@ -1,5 +1,6 @@
 """Authorization rules of the room allocation application (see nodes.transport.authorization)."""
 
+from functools import lru_cache
 from typing import Any, Final
 
 from es.name_validation import TEXT_CHARS_MAX
@@ -69,7 +70,12 @@ def with_operator_role(peer: Principal | None, request: Any) -> Any:
         role = OPERATOR_ACTOR if attribution is not None and attribution.via == COMMAND and not attribution.role else ""
     else:
         role = str(peer) if peer.kind == "operator" and isinstance(request, Reserve | Answer) else ""
-    return request._replace(attribution=(attribution or Attribution())._replace(role=role)) if role else request
+    return request._replace(attribution=_with_role(attribution, role)) if role else request
+
+
+@lru_cache(maxsize=64)  # an import gives thousands of requests the same attribution
+def _with_role(attribution: Attribution | None, role: str) -> Attribution:
+    return (attribution or Attribution())._replace(role=role)
 
 
 def why_forbidden(peer: Principal | None, request: ServerRequest, faculty_id: int | None) -> str | None:

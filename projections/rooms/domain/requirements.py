@@ -126,8 +126,10 @@ class Requirements(NamedTuple):
         Appending a field to the class therefore changes no stored bytes, digest or id. At least `shortest` fields are
         kept, and the first seven are omitted only in the groups in which releases added them.
         """
-        end = len(bytes(map(bool, self)).rstrip(b"\0"))  # every default is false
-        return self[: _STORED_LENGTHS[max(end, shortest)]]
+        end = len(self) if self.has_extended_fields else FLAT_FIELDS
+        while end > shortest and not self[end - 1]:  # every default is false
+            end -= 1
+        return self[: _STORED_LENGTHS[end]]
 
     def to_padded(self) -> tuple[Any, ...]:
         """Like `to_stored`, but keep whole groups of fields. History snapshots and imports' digests have this form."""
@@ -144,7 +146,7 @@ class Requirements(NamedTuple):
     @property
     def has_extended_fields(self) -> bool:
         """Whether any field after `also` is set, which needs version 6 of `Reserved` and `Denied`."""
-        return any(self[FLAT_FIELDS:])
+        return self[FLAT_FIELDS:] != _LATER_DEFAULTS
 
     @property
     def identity(self) -> tuple[Any, ...]:
@@ -239,6 +241,7 @@ _MESSAGE_FORMATS: Final[dict[str, Callable[[Any], Any]]] = {
 }
 
 _DEFAULTS: Final = tuple(ANY)
+_LATER_DEFAULTS: Final = _DEFAULTS[FLAT_FIELDS:]
 _STORED_LENGTHS: Final = [
     min((length for length in OLDER_LENGTHS if length >= end), default=end) for end in range(len(_DEFAULTS) + 1)
 ]
