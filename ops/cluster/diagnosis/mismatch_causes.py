@@ -18,7 +18,7 @@ _CONNECTION_SETTINGS: Final = ("security", "servers", "witness")
 
 def find_rejected_keys(cluster: Observations) -> Iterator[DetectedCause]:
     """Yield a cause for each machine that uses a revoked key, ignores key files, or has not allowed a new key."""
-    # The observer's files stand in for processes of its machine that are stopped.
+    # Stopped processes report no keys, so the observer's key files are used for its machine.
     reports = [(cluster.observer["machine"], cluster.observer)]
     reports += [(cluster.machine_of[label], process) for label, process in cluster.processes.items()]
     reports = [(machine, report) for machine, report in reports if report.get("allowed_keys")]

@@ -112,7 +112,7 @@ def _read_samples(data: bytes) -> Mapping[str, str]:
         return {encoding: text.replace("\N{NO-BREAK SPACE}", " ") for encoding, text in texts.items()}
 
     words = _non_ascii_words(data)
-    # Nobody can judge a lone letter, as in `Ñ-101`.
+    # A single letter, as in `Ñ-101`, is too short to show which encoding is right.
     words = [word for word in words if len(word) >= _SAMPLE_BYTES_MIN] or words
     return max(map(read_word, words), key=lambda samples: len(set(samples.values())), default={})
 

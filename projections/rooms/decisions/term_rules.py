@@ -40,7 +40,7 @@ def set_term_rules(
     if rules.open_to == EVERYONE and not is_published:
         reason = "a term that is open to everyone cannot be hidden; open it only to faculties or operators"
         return ReadResult(invalid_result(transaction_id, commands.BAD_FIELD, reason))
-    # The default is not stored, so that it follows later changes of `open_to`.
+    # The default is not stored, so that equal rules compare equal and the event keeps its lowest version.
     rules = rules._replace(published=None)
     if rules.is_published != is_published:
         rules = rules._replace(published=is_published)
