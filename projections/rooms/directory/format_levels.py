@@ -37,10 +37,13 @@ SIXTH_LEVEL: Final = 6
 Also allows spread requests, and more rooms than were granted for a booking with a headcount.
 """
 
+SEVENTH_LEVEL: Final = 7
+"""Allows import answers under a list's name, with its choice of week numbers."""
+
 LOWEST_WRITTEN_LEVEL: Final = SIXTH_LEVEL
 """Decisions assume this level, so the primary raises a lower one before its first request."""
 
-NEWEST_LEVEL: Final = SIXTH_LEVEL
+NEWEST_LEVEL: Final = SEVENTH_LEVEL
 
 
 def require_known_level(level: int) -> None:
