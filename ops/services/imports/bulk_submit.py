@@ -42,7 +42,6 @@ from projections.rooms.commands import ACCEPTED, OVERTAKEN, RELEASED, UNAVAILABL
 from projections.rooms.directory.commands import INVALID_GRANT, SUPERSEDED
 from projections.rooms.directory.events import ImportAnswersSaved, ImportStarted
 from projections.rooms.domain.attribution import Attribution
-from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.preview_results import ListPreview, PreviewMove, PreviewRow, ReplacementStep
 from projections.rooms.planning.term_bookings import SupersededAllocation
@@ -67,8 +66,8 @@ def current_rooms(result: Result | Res) -> Sequence[str]:
 class BulkSubmission:
     """Submit the requests of an import in the steps of its preview, and collect their results.
 
-    Without a preview, the requests are sent in file order, and apply from `since`. A result that differs from the
-    preview is added to `mismatches`; with `pauses_on_mismatch`, submission then pauses until `send` is called again.
+    A result that differs from the preview is added to `mismatches`; with `pauses_on_mismatch`, submission then pauses
+    until `send` is called again.
     `operator` moves, amends and releases; without one, each faculty amends and releases its own requests.
     """
 
@@ -77,9 +76,8 @@ class BulkSubmission:
         requests: Sequence[ImportedRequest],
         term: str,
         sender: Sender,
-        preview: ListPreview | None,
+        preview: ListPreview,
         *,
-        since: str = "",
         pauses_on_mismatch: bool = True,
         operator: Principal | None = None,
         progress: Callable[[int], None] = lambda _done: None,
@@ -121,13 +119,7 @@ class BulkSubmission:
         """Why the servers refused moves, amendments or a release. Nothing more is sent; preview the import again."""
         self.is_halted = False
         """True if submission stopped early for a reason other than a signal."""
-        self._request_batches: Sequence[Sequence[ImportedRequest]]
-        self.adopt_preview(preview or ListPreview((), ImportOptions(), ()))
-        if preview is None:
-            self._effective_date = since
-            self._requests = {request.transaction_id: request for request in requests}
-            self._request_batches = [requests]
-            self.total = len(requests)
+        self.adopt_preview(preview)
 
     def adopt_preview(self, preview: ListPreview) -> None:
         """Send the remaining requests as in this preview, which must cover the whole import."""

@@ -1,7 +1,6 @@
 """Import a list: plan it, send it, and plan the remaining rows again when rooms were taken in the meantime."""
 
 import itertools
-from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from decimal import Decimal
@@ -12,7 +11,6 @@ from typing import ClassVar, Final, NamedTuple
 from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.clients.sender import Sender
-from ops.errors import OperationError
 from ops.lists.request_import import RequestImport
 from ops.services.bookings.new_requests import default_start_date
 from ops.services.imports.booked_dates import read_booked_dates
@@ -37,8 +35,6 @@ from ops.services.imports.term_for_import import read_import_history, sections_c
 from ops.services.plans import Actor
 from ops.text.formatting import format_count
 from projections.rooms.commands import LIMIT_REACHED, RULE_VIOLATION, TERM_CLOSED, UNKNOWN_TERM, Result
-from projections.rooms.decisions.quotas import program_quota_refusal
-from projections.rooms.domain.limits import Quotas
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.import_options import ImportOptions, ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
@@ -73,7 +69,7 @@ class ListImport:
 
     - `whole_term`: whether it also applies to the days of a running term that are over
     - `bypasses_faculties`: False if the requests go through faculty processes, so that the term's rules apply
-    - `preview`: the result of `plan`; without one, the rows are sent in file order
+    - `preview`: the result of `plan`; nothing can be sent without one
     - `mismatches`: the results that differ from the preview, each with its cause
     - `was_outdated`: whether another import changed the term between the preview and the start of this one
     - `release_limit`: the percentage of the list's bookings that it may release. It is not among the `options`, whose
@@ -118,11 +114,7 @@ class ListImport:
         self.options = self.options._replace(releases_missing=False)
         self._releasable_ids = frozenset()
         requests = self.parsed_file.requests
-        try:
-            trial = self._compute_preview(self.options._replace(in_order=True, move=False, again=False), None)
-        except OperationError:  # without a log, every row may be new
-            self.parsed_file = self.parsed_file.without_doubtful_sections(requests)
-            raise
+        trial = self._compute_preview(self.options._replace(in_order=True, move=False, again=False), None)
         changed = [request for request, row in zip(requests, trial.rows, strict=False) if not row.is_unchanged]
         self.parsed_file = self.parsed_file.without_doubtful_sections(changed)
         new_indexes = {request.transaction_id: index for index, request in enumerate(self.parsed_file.requests)}
@@ -147,7 +139,7 @@ class ListImport:
     @property
     def exceeded_limit(self) -> ExceededLimit | None:
         """The limit that the import would exceed. If there is one, nothing may be sent."""
-        return find_exceeded_limit(self.parsed_file.requests, None if self.preview is None else self.preview.rows)
+        return None if self.preview is None else find_exceeded_limit(self.preview.rows)
 
     @property
     def term_refusal(self) -> Result | None:
@@ -163,7 +155,7 @@ class ListImport:
     def whole_week_error(self) -> str | None:
         """Why an unattended import may send nothing: it would book new rows for the whole week on a guess."""
         warnings = self.parsed_file.unread_times
-        has_new_rows = self.preview is None or bool(self.preview.rows_to_send)
+        has_new_rows = self.preview is not None and bool(self.preview.rows_to_send)
         return f"{warnings[0]}; nothing was sent" if warnings and has_new_rows else None
 
     def find_release_refusal(self, preview: ListPreview) -> ReleaseLimitReached | None:
@@ -192,6 +184,10 @@ class ListImport:
             return []
         return self.log.query(partial(sections_corrected_since_preview, preview=self.preview))
 
+    def require_preview(self) -> ListPreview:
+        assert self.preview is not None, "an import is planned before it is sent"
+        return self.preview
+
     def prepare_submission(self, sender: Sender, *, pauses_on_mismatch: bool = True) -> BulkSubmission:
         """Return the submission for `send`. Call `require_permission` first, unless the actor holds the keys."""
         self.submission = BulkSubmission(
@@ -199,8 +195,7 @@ class ListImport:
             self.parsed_file.requests,
             self.term,
             sender,
-            self.preview,
-            since=self.options.since,
+            self.require_preview(),
             pauses_on_mismatch=pauses_on_mismatch,
             operator=operator_of(self.actor),
             progress=self.show_sending,
@@ -361,29 +356,7 @@ def _overlaps_other_import(history: RequestHistory, submission: BulkSubmission, 
     return False
 
 
-def find_exceeded_limit(
-    requests: Sequence[ImportedRequest], preview_rows: Sequence[PreviewRow] | None
-) -> ExceededLimit | None:
-    """Return the limit that an import would exceed, or None.
-
-    Without a dry run (`preview_rows`), the cluster's usage is unknown, and only the file's own programs are counted.
-    """
-    if preview_rows is None:
-        reason = program_quota_refusal(Quotas()).reason
-        refusals = [(request.line, reason) for request in _find_exceeded_faculty_limit(requests)]
-    else:
-        refusals = [
-            (row.wish.line, row.result.reason or "") for row in preview_rows if row.result.code == LIMIT_REACHED
-        ]
+def find_exceeded_limit(rows: Sequence[PreviewRow]) -> ExceededLimit | None:
+    """Return the limit that an import would exceed, or None."""
+    refusals = [(row.wish.line, row.result.reason or "") for row in rows if row.result.code == LIMIT_REACHED]
     return ExceededLimit(len(refusals), *min(refusals)) if refusals else None
-
-
-def _find_exceeded_faculty_limit(requests: Sequence[ImportedRequest]) -> Sequence[ImportedRequest]:
-    counts = Counter[int]()
-    allowed_programs = set[tuple[int, str]]()
-    limit = Quotas().programs_per_faculty_max
-    for faculty_id, program in dict.fromkeys((request.faculty_id, request.program) for request in requests):
-        counts[faculty_id] += 1
-        if counts[faculty_id] <= limit:
-            allowed_programs.add((faculty_id, program))
-    return [request for request in requests if (request.faculty_id, request.program) not in allowed_programs]

@@ -35,7 +35,7 @@ class ReadOptions(NamedTuple):
 
 
 class ListReader(NamedTuple):
-    """The reader of a term's lists. `saved_answers` is None if there is no log."""
+    """The reader of a term's lists. If `saved_answers` is None, it neither uses nor keeps answers."""
 
     term: str
     details: TermDetails
@@ -45,12 +45,11 @@ class ListReader(NamedTuple):
 
     @staticmethod
     def for_term(
-        history: RequestHistory | None, config: ClusterConfig | None, term: str, list_name: str | None = ""
+        history: RequestHistory, config: ClusterConfig | None, term: str, list_name: str | None = ""
     ) -> ListReader:
         """Return the reader of a term. `config` is needed unless the history has the term."""
         details = term_details(history, config, term, list_name)
-        saved_answers = None if history is None else history.directory.import_answers
-        return ListReader(term, details, saved_answers, list_name or "")
+        return ListReader(term, details, history.directory.import_answers, list_name or "")
 
     def with_log(self, log: ImportLog) -> ListReader:
         """Return a reader that recognizes the term's own exports. Other files cause no query."""

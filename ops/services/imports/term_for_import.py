@@ -40,13 +40,13 @@ _IMPORT_REASONS: Final = ROW_CHANGED, ROW_MISSING, HOURS_CHANGED, IMPORT_UNDONE
 
 
 def term_details(
-    history: RequestHistory | None, config: ClusterConfig | None, term: str, list_name: str | None = ""
+    history: RequestHistory, config: ClusterConfig | None, term: str, list_name: str | None = ""
 ) -> TermDetails:
-    """Return a term's details from the log or, if it is not open or there is no log, from the configuration.
+    """Return a term's details from the log or, if it is not open, from the configuration.
 
     If `list_name` is None, the list is unknown, and `listed_bookings` has the bookings of all lists.
     """
-    if history is None or term not in history.terms:
+    if term not in history.terms:
         assert config is not None
         return TermDetails(
             configured_calendars(config).get(term),
@@ -213,9 +213,9 @@ def _origin_of_unbooked_row(history: RequestHistory, denial: Booking, section: t
     return origin and origin._replace(replaces=tuple(sorted(attempts.union(origin.replaces))))
 
 
-def read_import_history(history: RequestHistory | None, term: str) -> ImportHistory:
+def read_import_history(history: RequestHistory, term: str) -> ImportHistory:
     """Return which of a term's requests an import withdrew or amended, and which were dismissed or moved by hand."""
-    if history is None or term not in history.terms:
+    if term not in history.terms:
         return ImportHistory(amended={})
     withdrawn: set[int] = set()
     dismissed: set[int] = set()

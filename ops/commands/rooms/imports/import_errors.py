@@ -7,7 +7,6 @@ from typing import Final
 from ops.config.command_lines import pasteable_option
 from ops.config.time_zone import today
 from ops.diagnostic import Diagnostic
-from ops.errors import OperationError
 from ops.lists.courses.rows_outside_term import RowsOutsideTerm
 from ops.lists.request_import import RequestImport
 from ops.services.errors import InvalidInput
@@ -43,10 +42,7 @@ def _advise_other_term(job: ListImport, rows: RowsOutsideTerm) -> str:
         except InvalidInput as error:
             return error.text(ENGLISH)
 
-    try:
-        other_term = job.log.query(find_term)
-    except OperationError:  # this machine has no log
-        return "To choose another term, pass --term"
+    other_term = job.log.query(find_term)
     if isinstance(other_term, str):
         return other_term
     option = pasteable_option("--term", other_term.name)

@@ -55,6 +55,7 @@ from ops.lists.courses.sections import SkippedRow
 from ops.lists.files.tables import DecodedFile
 from ops.lists.request_import import RequestImport
 from ops.lists.request_rows import ROLES
+from ops.log.local_log import LocalLog
 from ops.log.log_source import LogOutdated
 from ops.services.bookings.new_requests import booked_times
 from ops.services.imports.bulk_submit import (
@@ -89,6 +90,7 @@ from projections.rooms.directory.import_answers import has_answers
 from projections.rooms.domain.meeting_times import format_hours_compactly, week_texts, weeks_in
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.preview_results import ListPreview
@@ -150,10 +152,9 @@ def _preview_and_send(
     term = config.current_term if term is None else term
     log = local_log(cluster)
     new_faculties = FacultiesToAdd(cluster, config, options.add_faculties, options.confirmed_faculties, yes=assume_yes)
-    try:
-        reader = ListReader.for_term(log.current(), config, term, options.list_name or "").with_log(LocalImportLog(log))
-    except OperationError:  # no log on this machine, which the preview reports
-        reader = ListReader.for_term(None, config, term)
+    reader = ListReader.for_term(_read_history(log), config, term, options.list_name or "").with_log(
+        LocalImportLog(log)
+    )
     parsed_file = _read_request_file(file, reader, faculty_id, options, new_faculties)
     if parsed_file.has_only_unknown_faculties:
         if output == JSON and options.show_all:
@@ -172,10 +173,9 @@ def _preview_and_send(
         bypasses_faculties=sender.caller.operator is not None,
         release_limit=options.release_limit,
         skips_confirmation=assume_yes,
-        is_dry_run=options.is_dry_run,
     )
     recorder.follow(job)
-    preview = job.plan_if_possible() if parsed_file.requests and not parsed_file.problems else None
+    preview = job.plan() if parsed_file.requests and not parsed_file.problems else None
     error = find_import_error(job, is_unattended=assume_yes, is_default_term=is_default_term)
     parsed_file = without_notes_in(job.parsed_file, error)
     print_file_warnings(parsed_file)
@@ -207,12 +207,13 @@ def _preview_and_send(
         echo(f"warning: {printable_text(mismatch)}", err=True)
     if error:
         raise OperationError(f"{file}: {printable_text(error)}", REFUSED)
-    release_refusal = None if preview is None else job.find_release_refusal(preview)
-    if options.is_dry_run and preview is not None:
+    assert preview is not None, "a file that cannot be planned has an error"
+    release_refusal = job.find_release_refusal(preview)
+    if options.is_dry_run:
         _end_dry_run(parsed_file, preview, output, release_refusal)
     if release_refusal is not None:
         raise release_refusal
-    has_effect = preview is None or preview.rows_to_send or preview.changed_faculties or preview.moves
+    has_effect = preview.rows_to_send or preview.changed_faculties or preview.moves
     if has_effect or parsed_file.answers_to_save:
         description = _describe_what_will_be_sent(parsed_file, preview, term)
         ask_confirmation(f"{new_faculties.confirmation_prompt_prefix} {description}?", assume_yes)
@@ -227,6 +228,14 @@ def _preview_and_send(
         rows = format_count(len(parsed_file.skipped_rows), "row")
         echo(f"{rows} left out: correct the file and send it again; no row is booked twice", err=True)
     return exit_code or (REFUSED if parsed_file.skipped_rows else OK)
+
+
+def _read_history(log: LocalLog) -> RequestHistory:
+    """Without the history, a changed row would look new and be booked a second time."""
+    try:
+        return log.current()
+    except OperationError as error:
+        raise OperationError(f"{error}, or import the list in the browser or through the API", error.kind) from None
 
 
 def _end_dry_run(
@@ -276,9 +285,9 @@ def _print_changes_to_stderr(parsed_file: RequestImport, preview: ListPreview) -
         print_moves(preview)
 
 
-def _describe_what_will_be_sent(parsed_file: RequestImport, preview: ListPreview | None, term: str) -> str:
+def _describe_what_will_be_sent(parsed_file: RequestImport, preview: ListPreview, term: str) -> str:
     """Describe what would be sent, for the confirmation prompt."""
-    requests = format_count(len(parsed_file.requests if preview is None else preview.rows_to_send), "request")
+    requests = format_count(len(preview.rows_to_send), "request")
     consequences = _summarize_preview(preview) if parsed_file.has_hours else ""
     answers = "the answers and " if has_answers(parsed_file.answers_to_save) else ""
     return f"{answers}{requests} for term {printable_text(term)}{consequences}"
@@ -303,24 +312,13 @@ class _TerminalImport(ListImport):
     """An import that prints its progress, and asks before it sends a new plan."""
 
     skips_confirmation: bool
-    is_dry_run: bool
     progress_line: ProgressLine = field(default_factory=ProgressLine)
     is_in_foreground = True
     release_limit_name = "--release-limit"
 
-    def plan_if_possible(self) -> ListPreview | None:
-        """Return the preview, or None if this machine has no log and no option needs one."""
-        options = self.options
-        try:
-            with self.progress_line.erase_on_exit():
-                return self.plan()
-        except OperationError as error:
-            needs_log = options.again or options.ignore_order or options.move or options.releases_missing
-            if needs_log or options.spread or options.list_name or self.is_dry_run:
-                raise
-            echo(f"cannot preview the results, so rows are decided in file order: {error}", err=True)
-            echo("answers kept by earlier imports cannot be read either; give them with --value", err=True)
-            return None
+    def plan(self, earlier: ListPreview | None = None) -> ListPreview:
+        with self.progress_line.erase_on_exit():
+            return super().plan(earlier)
 
     def show_planning(self, progress: PlanningProgress) -> None:
         self.progress_line.show(_SAY(f"plan.phases.{progress.phase or 'start'}", count=progress.assigned_count))
@@ -363,10 +361,8 @@ class _TerminalImport(ListImport):
         return preview if self.skips_confirmation or click.confirm(question, err=True) else None
 
 
-def _summarize_preview(preview: ListPreview | None) -> str:
+def _summarize_preview(preview: ListPreview) -> str:
     """Repeat the outcome for the confirmation prompt, since a long preview scrolls its first lines away."""
-    if preview is None:
-        return ""
     with_room = sum(row.has_room for row in preview.rows_to_send)
     around_dates = sum(bool(row.taken_dates) for row in preview.rows_to_send)
     effects = [f"{with_room - around_dates} with a room", f"{len(preview.rows_to_send) - with_room} without"]
@@ -381,9 +377,9 @@ def _summarize_preview(preview: ListPreview | None) -> str:
 def _send_import_and_report(job: _TerminalImport, sender: Sender, cluster: ClusterOptions, output: str) -> int:
     """Submit all requests, print the results and return the exit status."""
     parsed_file = job.parsed_file
-    preview = job.preview
+    preview = job.require_preview()
     start_s = time.monotonic()
-    has_plan = bool(preview and (preview.plan or preview.planned_rooms))
+    has_plan = bool(preview.plan or preview.planned_rooms)
     submission = job.prepare_submission(sender, pauses_on_mismatch=has_plan or not job.skips_confirmation)
     try:
         job.send(submission, is_unattended=job.skips_confirmation)

@@ -68,10 +68,7 @@ class FacultiesToAdd:
         return read(source, faculties=self.config.faculty_names(), **options)
 
     def _used_faculty_ids(self) -> list[int]:
-        try:
-            return list(local_log(self._cluster).current().faculties)
-        except OperationError:  # no log on this machine; the primary refuses an id that is taken
-            return []
+        return list(local_log(self._cluster).current().faculties)
 
     @property
     def confirmation_prompt_prefix(self) -> str:

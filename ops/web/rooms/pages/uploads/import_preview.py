@@ -121,7 +121,7 @@ class ImportView:
         parsed_file = job.parsed_file
         preview = job.preview
         groups = self._row_groups()
-        pending = len(parsed_file.requests if preview is None else preview.rows_to_send)
+        pending = 0 if preview is None else len(preview.rows_to_send)
         withdrawn = 0 if preview is None else preview.release_count
         unusable = [
             *parsed_file.unusable_answers,
@@ -138,7 +138,7 @@ class ImportView:
             "other_list_notes": other_list_notes(preview, self._translate) if preview else [],
             "pending": pending,
             "withdrawn": withdrawn,
-            "has_effect": bool(pending or withdrawn or (preview and preview.moves) or has_answers),
+            "has_effect": preview is not None and bool(pending or withdrawn or preview.moves or has_answers),
             "may_replace": preview is None or may_change_bookings(actor_of(self._person), preview),
             "offers_release": job.options.releases_missing or report.would_releasing_matter,
             "may_release": all(

@@ -23,7 +23,6 @@ from ops.errors import OperationError
 from ops.lists.answers.meanings import Answers
 from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.files.tables import read_candidate_tables
-from ops.lists.tables.columns import format_columns_option
 from ops.services.errors import Forbidden
 from ops.services.imports.bulk_submit import BulkSubmission
 from ops.services.imports.errors import ImportRefused
@@ -207,8 +206,6 @@ class _ImportPages:
                 whole_term="todo" in fields,
                 list_name=list_name,
             )
-        if file.answers.roles and reader.saved_answers is None:  # the download must read the file in the same way
-            options = options._replace(columns=format_columns_option(parsed_file.columns))
         job = ImportJob(
             log,
             self._config,
@@ -395,7 +392,7 @@ class _ImportPages:
             await job.wait_for_preview()
             if job.planning_progress is not None or job.submission is not None:
                 return
-        if job.exceeded_limit is not None or job.term_refusal is not None:
+        if job.preview is None or job.exceeded_limit is not None or job.term_refusal is not None:
             return
         if self._is_preview_outdated(job, person):
             await job.refresh_preview(person.actor)
@@ -405,14 +402,10 @@ class _ImportPages:
 
     def _is_preview_outdated(self, job: ImportJob, person: SignedInUser) -> bool:
         """Return whether a preview's changes were made for another role, or would overwrite a newer correction."""
-        preview = job.preview
-        if preview is not None and job.submission is None and has_outdated_answer(job, self._follower.history):
+        preview = job.require_preview()
+        if job.submission is None and has_outdated_answer(job, self._follower.history):
             return True
-        if (
-            preview is None
-            or not (preview.changed_rows or preview.withdrawn_bookings)
-            or not may_change_bookings(person.actor, preview)
-        ):
+        if not (preview.changed_rows or preview.withdrawn_bookings) or not may_change_bookings(person.actor, preview):
             return False
         if job.options.by_faculty != (operator_principal(person) is None):
             return True
@@ -420,8 +413,7 @@ class _ImportPages:
 
     async def _start_sending(self, request: Request, job: ImportJob, person: SignedInUser) -> None:
         try:
-            if job.preview is not None:
-                require_permission(person.actor, job.preview)
+            require_permission(person.actor, job.require_preview())
         except Forbidden:
             raise HTTPException(403) from None
         PageAction(request, "sent a list of requests", term=job.term, requests=len(job.requests)).record()

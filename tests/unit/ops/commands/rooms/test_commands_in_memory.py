@@ -46,13 +46,14 @@ def test_dry_run_marks_its_json_and_invents_no_receipt(campus):
 
 
 @pytest.mark.slow
-def test_dry_run_needs_a_log(tmp_path):
+def test_import_without_a_log_says_where_it_can_run(tmp_path):
     (tmp_path / "list.csv").write_text(LIST.format(faculty=1, size=20))
     assert aulario("init", "--base-port", find_free_base_port(), cwd=tmp_path).returncode == 0
     for directory in (tmp_path / "cluster").glob("server-*"):
         shutil.rmtree(directory)
-    process = aulario("import", "list.csv", "--dry-run", "--yes", cwd=tmp_path)
+    process = aulario("import", "list.csv", "--yes", cwd=tmp_path)
     assert process.returncode == 3 and "no log of this cluster is on this machine" in process.stderr
+    assert "on a server, or import the list in the browser or through the API" in " ".join(process.stderr.split())
 
 
 def test_empty_destination_does_not_release_the_room(campus):
