@@ -18,8 +18,9 @@ def pair_last_rows(rows: Sequence[ListRow], booking: TermBooking, calendar: Term
     first, *others = rows
     if others and not _join(first, others, calendar, since):
         return False
-    # A new name or faculty needs the stricter tests of `RowPairing`.
-    if (first.request.faculty_id, first.names) == (booking.request.faculty_id, booking.names):
+    # A new name, faculty or CRN needs the stricter tests of `RowPairing`.
+    has_other_crn = first.request.has_crn and booking.origin.row_id not in ("", first.origin.row_id)
+    if (first.request.faculty_id, first.names) == (booking.request.faculty_id, booking.names) and not has_other_crn:
         first.booking = booking
     return True
 

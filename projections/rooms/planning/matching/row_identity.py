@@ -34,7 +34,7 @@ class Listed(Protocol):
 
 
 class RowIds:
-    """Tell stable ids, such as registration numbers, from row numbers, which pass to other sections."""
+    """Tell stable ids from row numbers, which pass to other sections. A CRN is always stable."""
 
     def __init__(self, rows: Sequence[Listed], bookings: Sequence[Listed]) -> None:
         # Row numbers also count titles and the rows that need no room.
@@ -43,14 +43,19 @@ class RowIds:
         for booking in bookings:
             ids_by_section[booking.names, booking.origin.times.hours].add(booking.origin.row_id)
         known_ids = {booking.origin.row_id for booking in bookings} - {""}
+        rows_without_crn = [row for row in rows if not row.request.has_crn]
+        self._has_crns = len(rows_without_crn) < len(rows)
+        self._other_ids = {row.origin.row_id for row in rows_without_crn} | {""}
         self._have_ids_shifted = False
-        for row in rows:
+        for row in rows_without_crn:
             own_ids = ids_by_section.get((row.names, row.origin.times.hours))
             # A section has the id that another one had, as happens after a line is inserted into a numbered list.
             if own_ids and row.origin.row_id in known_ids and row.origin.row_id not in own_ids:
                 self._have_ids_shifted = True
 
     def is_stable(self, row_id: str) -> bool:
+        if self._has_crns and row_id not in self._other_ids:
+            return True
         number = _LAST_NUMBER.search(row_id)
         is_row_number = number is not None and len(row_id) < 16 and int(number.group()) <= self._row_number_max
         return bool(row_id) and not is_row_number and not self._have_ids_shifted

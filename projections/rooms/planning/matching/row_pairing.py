@@ -3,12 +3,14 @@
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import replace
+from itertools import product
 
 from projections.rooms.domain.meeting_times import hours_overlap, is_weekly
 from projections.rooms.domain.origin import MEANS_WEEKS
 from projections.rooms.planning.matching.changed_meanings import (
     have_same_hours,
 )
+from projections.rooms.planning.matching.contested_crns import find_contested_crns
 from projections.rooms.planning.matching.list_row import ListRow, is_same_activity, room_kind, section_key
 from projections.rooms.planning.matching.misread_rows import (
     pair_exams_without_dates,
@@ -29,7 +31,8 @@ class RowPairing:
 
     A phase sees only the rows and bookings that earlier phases have left, so weaker evidence never overrides stronger:
 
-    1. Unchanged rows. They go first, so that an edited row of the same section cannot take their booking.
+    1. Unchanged rows. They go first, so that an edited row of the same section cannot take their booking. Only a CRN
+       is stronger: a renumbered section can equal the one whose number it has taken.
     2. Changed rows, which still have their section's name or a stable id. Most are paired by `Regrouping`. They
        precede renamed rows, so that a new `Art 02` cannot take the booking of `Art 01`, which has moved to Tuesday.
     3. Renamed rows and rows of another faculty, which need two weaker clues, such as a row number and the same hours.
@@ -81,6 +84,7 @@ class RowPairing:
         if not self._pool.open_rows():
             return
         ids = RowIds(self._rows, self._active)
+        self._mark_reused_crns()
         self._pair_changed_rows(ids)
         self._pair_renamed_rows(ids)
         self._pair_by_id_alone(ids)
@@ -109,6 +113,7 @@ class RowPairing:
     def _pair_unchanged_rows(self) -> None:
         pool = self._pool
         self._pair_unchanged_by_crn()
+        self._pair_contested_crns()
         pool.pair_first_matches(self._active, _request_key, self._is_unchanged)
         # An amended booking still has the transaction id that was derived from its first row.
         pool.pair_first_matches(self._active, weekly_key, self._is_unchanged)
@@ -136,6 +141,27 @@ class RowPairing:
             if key in contested and not may_take_room and _row_id_key(booking) not in booked_ids:
                 roomless.append(booking)
         self._pool.pair_by_crn(roomless, weekly_key, self._is_unchanged)
+
+    def _pair_contested_crns(self) -> None:
+        """Pair each CRN's rows with its bookings as if they were a list of their own, so that names cannot mislead."""
+        for rows, bookings in find_contested_crns(self._pool, self._own):
+            pairs = list(product(rows, bookings))
+            if any(self._is_unchanged(*pair) and not (pair[1].is_active or pair[1].is_released) for pair in pairs):
+                continue  # a denied row may take the room of an equal section that has left
+            if any(is_renamed(row, booking, has_stable_id=True) for row, booking in pairs):
+                tests = self._is_unchanged, self._booking_matches_row, self._pool.may_change
+                RowPairing(rows, bookings, self._list_name, *tests, self._is_complete, self._coming_meetings).run()
+                self._pool.remove_paired(rows)
+
+    def _mark_reused_crns(self) -> None:
+        """Leave it to a person if a changed row has one booking's name, and the CRN of an unrelated one."""
+        pool = self._pool
+        for rows, bookings in find_contested_crns(pool, self._active):
+            if not any(is_renamed(row, booking, has_stable_id=True) for row, booking in product(rows, bookings)):
+                sections = set(map(section_key, rows))
+                namesakes = [each for each in pool.open_bookings(self._active) if section_key(each) in sections]
+                if namesakes:
+                    pool.mark_unclear(rows, [*namesakes, *bookings])
 
     def _pair_by_current_values(self) -> None:
         """Pair the rows that state a booking as it is now, such as a class that was first moved or booked by hand."""

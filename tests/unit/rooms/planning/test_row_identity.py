@@ -223,7 +223,7 @@ def test_list_takes_a_section_from_a_faculty_that_it_lacks_only_on_request(regis
 
 def test_faculties_may_each_have_a_course_of_the_same_name(registrar):
     registrar.send("1,1,Art,A,20,Mo 8-10", FACULTIES)
-    registrar.send("2,1,Art,A,20,Mo 8-10", FACULTIES, adopts=True)
+    registrar.send("2,2,Art,A,20,Mo 8-10", FACULTIES, adopts=True)
     assert (registrar.kinds(), len(registrar.sections())) == (["new"], 2)
 
 
