@@ -13,14 +13,14 @@ from tests.mail_campus import write_configuration
 from tests.process.running_cluster import aulario, cluster
 from tests.process.verdict import wait_at_rest
 from tests.replay.kept_logs import LOGS_DIR
-from tests.replay.stored_cluster import unpacked
+from tests.replay.stored_cluster import unpacked_on_free_ports
 from tests.unit.ops.command import json_lines
 
 EVA = "eva@example.edu"
 
 
 def first_release_cluster(tmp_path):
-    return unpacked(tmp_path).directory
+    return unpacked_on_free_ports(tmp_path).directory
 
 
 def cluster_of_release_0_5(tmp_path):

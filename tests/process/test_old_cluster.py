@@ -8,13 +8,13 @@ from ops.cluster.supervisor import LaunchOptions, Supervisor
 from ops.config.directory import config_in_force, log_directory
 from projections.rooms.directory.format_levels import LOWEST_WRITTEN_LEVEL
 from tests.process.running_cluster import aulario, wait_for
-from tests.replay.stored_cluster import unpacked
+from tests.replay.stored_cluster import unpacked_on_free_ports
 from tests.unit.ops.command import json_lines
 from tests.waiting import WITHIN_S
 
 
 def test_primary_raises_the_format_level_and_the_web_interface_creates_its_key(tmp_path):
-    stored = unpacked(tmp_path)
+    stored = unpacked_on_free_ports(tmp_path)
     directory, config = stored.directory, config_in_force(stored.directory)
     web = principals.web("a")
     assert not has_secret(config.keys, web)

@@ -5,11 +5,11 @@ from pathlib import Path
 
 from tests.process.running_cluster import aulario, cluster
 from tests.process.verdict import wait_at_rest
-from tests.replay.stored_cluster import unpacked
+from tests.replay.stored_cluster import unpacked_on_free_ports
 
 
 def test_stored_cluster_serves_and_keeps_its_events(tmp_path: Path) -> None:
-    stored = unpacked(tmp_path)
+    stored = unpacked_on_free_ports(tmp_path)
     with cluster(stored.directory, "--profile", "slow") as running:
         running.wait_in_sync()
         options = ("--faculty", 2, "--term", "2031-1", "--dir", stored.directory, "-o", "json")

@@ -73,6 +73,7 @@ class PublicSite:
 def campus_with(secret, seats):
     """Return a campus on which only what visitors must not see depends on the arguments."""
     campus = SpringCampus()
+    program_ids = {}
 
     def request(name, program, *, accept=True, rooms=1, **fields):
         details = (("contact", secret), ("instructor", f"Dr {secret}"), ("title", fields.pop("title")))
@@ -84,7 +85,7 @@ def campus_with(secret, seats):
             term=TERM,
             faculty=f"School of {secret}",
             program=program,
-            program_id=len(campus.batches),
+            program_id=program_ids.setdefault(program, len(campus.batches)),
             fit=requirements,
             accept=accept,
         )
