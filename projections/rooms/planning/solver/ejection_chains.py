@@ -10,7 +10,7 @@ from typing import Final
 
 from projections.rooms.domain.catalog import positions_in
 from projections.rooms.domain.limits import CHANGES_MAX
-from projections.rooms.planning.solver.lower_bound import is_provably_unassignable
+from projections.rooms.planning.solver.lower_bound import ShortageProver
 from projections.rooms.planning.solver.partial_assignment import Assignment
 
 MOVES_MAX: Final = 3
@@ -38,10 +38,9 @@ def assign_by_ejection_chains(
     """
     problem = assignment.problem
     placeable_count = sum(map(bool, problem.candidates)) - len(problem.homes)
+    prover = ShortageProver(assignment)
     for section in order:
-        if not assignment.unassigned >> section & 1 or is_provably_unassignable(
-            assignment, section, ~assignment.unassigned
-        ):
+        if not assignment.unassigned >> section & 1 or prover.is_unassignable(section, ~assignment.unassigned):
             continue
         unmoved_sections = assignment.unmoved_allocations()
         # All moves must fit into one correction.

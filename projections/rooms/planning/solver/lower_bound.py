@@ -4,7 +4,7 @@ Within one slot, assigning rooms is bipartite matching. By Hall's theorem, a slo
 use only m < n rooms between them, and every plan then leaves at least n - m of those sections unassigned.
 """
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from projections.rooms.domain.catalog import positions_in
@@ -29,19 +29,13 @@ def hall_sets(assignment: Assignment, slot: int, among: int = -1) -> Sequence[Ha
 
     The assignment only serves as the initial matching; the result does not depend on it.
     """
-    problem = assignment.problem
-    sections = problem.in_slot[slot] & among
+    sections = assignment.problem.in_slot[slot] & among
     if not sections & assignment.unassigned:
         return []
-    rooms = assignment.rooms
-    matching = {
-        lowest_set_bit(problem.parts[rooms[member]]): member
-        for member in _members_of_large_set(sections)
-        if rooms[member] != NO_ROOM
-    }
+    matching = _SlotMatching(assignment, sections)
     disjoint_sets: list[HallSet] = []
     for section in positions_in(sections & assignment.unassigned):
-        if (search_result := _augment_matching(assignment, matching, section)) is not None:
+        if (search_result := matching.add(section)) is not None:
             competitors, contested_rooms = search_result
             for other in [other for other in disjoint_sets if other.rooms & contested_rooms]:
                 disjoint_sets.remove(other)
@@ -50,49 +44,81 @@ def hall_sets(assignment: Assignment, slot: int, among: int = -1) -> Sequence[Ha
     return disjoint_sets
 
 
-def _members_of_large_set(sections: int) -> Iterator[int]:
-    """Yield what `positions_in` does, without copying a bitmask of thousands of sections for each of its members."""
-    digits = f"{sections:b}"[::-1]
-    member = digits.find("1")
-    while member >= 0:
-        yield member
-        member = digits.find("1", member + 1)
+class _SlotMatching:
+    """A single room for each of some sections of one slot. It begins with the rooms that they have in an assignment.
 
-
-def _augment_matching(assignment: Assignment, matching: dict[int, int], section: int) -> tuple[int, int] | None:
-    """Add a section to a matching (room to section) along an alternating path.
-
-    If there is no such path, return the sections and the rooms that the search reached.
+    `exhausted_rooms` are those that a failed search has reached. Their sections can use no other rooms, so no later
+    search needs to enter them.
     """
-    problem, reached_rooms = assignment.problem, 0
-    previous: dict[int, int] = {}
-    queue = [(section, NO_ROOM)]
-    for current_section, current_room in queue:
-        new_rooms = problem.single_rooms(problem.candidates[current_section]) & ~reached_rooms
-        reached_rooms |= new_rooms
-        for room in positions_in(new_rooms):
-            previous[room] = current_room
-            if room not in matching:
-                while room != NO_ROOM:
-                    matching[room] = matching.get(previous[room], section)
-                    room = previous[room]
-                return None
-            queue.append((matching[room], room))
-    return sum(1 << member for member, _ in queue), reached_rooms
+
+    def __init__(self, assignment: Assignment, sections: int, exhausted_rooms: int = 0) -> None:
+        self._assignment = assignment
+        self._sections = sections
+        self.exhausted_rooms = exhausted_rooms
+        self._reassigned_rooms: dict[int, int] = {}
+
+    def _section_in(self, room: int) -> int | None:
+        """Return the section that has a single room. A section in a joined room has only its first part."""
+        if room in self._reassigned_rooms:
+            return self._reassigned_rooms[room]
+        assignment = self._assignment
+        # Most searches visit few rooms, so listing all occupants first would take longer than the search.
+        section = (assignment.users[room] & self._sections).bit_length() - 1
+        if section < 0 or lowest_set_bit(assignment.problem.parts[assignment.rooms[section]]) != room:
+            return None
+        return section
+
+    def add(self, section: int) -> tuple[int, int] | None:
+        """Give a section a room along an alternating path.
+
+        If there is no such path, return the sections that the search reached, and all the rooms that they can use.
+        """
+        problem, reached_rooms = self._assignment.problem, 0
+        previous: dict[int, tuple[int, int]] = {}
+        queue = [(section, NO_ROOM)]
+        for current_section, current_room in queue:
+            new_rooms = problem.single_rooms(problem.candidates[current_section]) & ~reached_rooms
+            reached_rooms |= new_rooms
+            for room in positions_in(new_rooms & ~self.exhausted_rooms):
+                previous[room] = current_section, current_room
+                if (occupant := self._section_in(room)) is None:
+                    while room != NO_ROOM:
+                        self._reassigned_rooms[room], room = previous[room]
+                    return None
+                queue.append((occupant, room))
+        self.exhausted_rooms |= reached_rooms
+        return sum(1 << member for member, _ in queue), reached_rooms
 
 
-def is_provably_unassignable(assignment: Assignment, section: int, kept: int) -> bool:
-    """Return whether it is proven that an unassigned section cannot have a room while the sections `kept` have one."""
-    return any(hall_sets(assignment, slot, kept | 1 << section) for slot in assignment.problem.slots[section])
+class ShortageProver:
+    """Proves that unassigned sections cannot have a room while certain others keep one.
+
+    It remembers the rooms that those others exhaust, so each call must keep all the sections that earlier calls kept.
+    """
+
+    def __init__(self, assignment: Assignment) -> None:
+        self._assignment = assignment
+        self._exhausted_rooms = [0] * len(assignment.problem.in_slot)
+
+    def is_unassignable(self, section: int, kept: int) -> bool:
+        """Return whether it is proven that a section cannot have a room. The sections `kept` must have theirs."""
+        problem = self._assignment.problem
+        rooms = problem.single_rooms(problem.candidates[section])
+        if any(not rooms & ~self._exhausted_rooms[slot] for slot in problem.slots[section]):
+            return True
+        for slot in problem.slots[section]:
+            matching = _SlotMatching(self._assignment, problem.in_slot[slot] & kept, self._exhausted_rooms[slot])
+            if matching.add(section) is not None:
+                self._exhausted_rooms[slot] = matching.exhausted_rooms
+                return True
+        return False
 
 
 def unassignable_sections(assignment: Assignment, required: int) -> int:
     """Return the sections that provably have no room in any plan that serves the `required` sections."""
-    return sum(
-        1 << section
-        for section in positions_in(assignment.unassigned)
-        if is_provably_unassignable(assignment, section, required)
-    )
+    prover = ShortageProver(assignment)
+    unassigned = positions_in(assignment.unassigned)
+    return sum(1 << section for section in unassigned if prover.is_unassignable(section, required))
 
 
 def unassigned_lower_bound(assignment: Assignment, required: int, excluded: int) -> int:

@@ -13,7 +13,7 @@ from random import Random
 from typing import Final
 
 from projections.rooms.domain.catalog import positions_in
-from projections.rooms.planning.solver.lower_bound import is_provably_unassignable
+from projections.rooms.planning.solver.lower_bound import ShortageProver
 from projections.rooms.planning.solver.partial_assignment import NO_ROOM, Assignment, lowest_set_bit
 from projections.rooms.planning.solver.problem_encoding import PlanningProblem
 
@@ -102,19 +102,19 @@ class Search:
     def assign_by_priority(self, order: Sequence[int]) -> None:
         """Try to add each unassigned section in `order`, if need be in exchange for one that comes later in it."""
         assignment, protected = self._assignment, self._required_sections
+        prover = ShortageProver(assignment)
         for section in order:
             if assignment.unassigned >> section & 1:
                 if not self._should_continue(self._placeable_count - assignment.unassigned.bit_count()):
                     return
-                self._assign_by_eviction(section, protected)
+                if not prover.is_unassignable(section, protected):
+                    self._assign_by_eviction(section, protected)
             if assignment.rooms[section] != NO_ROOM:
                 protected |= 1 << section
 
     def _assign_by_eviction(self, section: int, protected: int) -> None:
         """Give a section a room at the expense of at most one section that is not protected, if a way is found."""
         assignment, last_step = self._assignment, self._step_count + PROMOTION_STEPS
-        if is_provably_unassignable(assignment, section, protected):
-            return
         while self._step_count < last_step:
             dropped_sections = self._insert_and_reassign(section, protected | 1 << section)
             if dropped_sections is not None and len(dropped_sections) <= 1:

@@ -1,6 +1,7 @@
 """Which rooms a plan chooses. tests/property/test_rooms_planner.py checks how many sections it assigns."""
 
 import random
+from unittest.mock import patch
 
 import pytest
 
@@ -153,3 +154,17 @@ def test_a_section_replaces_an_identical_one_of_lower_priority():
     assignment = Assignment(PlanningProblem(TermRooms(Term("2025-2", 0, catalog)), sections, ()), enumerate(rooms))
     Search(assignment, 0, lambda _: True).assign_by_priority(range(len(sections)))
     assert assignment.rooms == [0, NO_ROOM, *rooms[2:]]
+
+
+def test_work_for_a_full_slot_grows_with_its_size():
+    def count_searched_sections(room_count):
+        rooms = [room(f"A{number}", 30) for number in range(room_count)]
+        sections = [section(30, EARLY, course=number) for number in range(2 * room_count)]
+        single_rooms = PlanningProblem.single_rooms
+        with patch.object(PlanningProblem, "single_rooms", autospec=True, side_effect=single_rooms) as search_step:
+            plan = plan_for(rooms, sections)
+        assert (plan.assigned_count, plan.is_optimal) == (room_count, True)
+        assert [slot.shortage for slot in plan.full_slots] == [room_count]
+        return search_step.call_count
+
+    assert count_searched_sections(50) <= 12 * count_searched_sections(5)
