@@ -32,7 +32,13 @@ from projections.rooms.planning.matching.row_merger import RowMerger
 from projections.rooms.planning.matching.row_pairing import RowPairing
 from projections.rooms.planning.matching.section_spelling import with_known_spellings
 from projections.rooms.planning.matching.unfinished_bookings import find_unfinished_bookings
-from projections.rooms.planning.matching.untimed_rows import pair_reinterpreted_rows, untimed_keys, untimed_request
+from projections.rooms.planning.matching.untimed_rows import (
+    UntimedPairing,
+    is_amended,
+    pair_reinterpreted_rows,
+    untimed_keys,
+    untimed_request,
+)
 from projections.rooms.planning.term_bookings import (
     Outcomes,
     SupersededAllocation,
@@ -263,13 +269,26 @@ class ListComparison:
         for index, request in enumerate(requests):
             if index not in compared:
                 compared[index] = RowComparison(untimed_request(request, self._options.list_name))
-        if not (self._has_no_timed_rows and self._options.changes_bookings):
+        if not self._has_no_timed_rows:
             return []
-        own = [booking for booking in unpaired if booking.is_active and self._pairing.is_from_this_list(booking)]
+        own = list(filter(self._pairing.is_from_this_list, unpaired))
         untimed = [compared[index].request for index in range(len(requests))]
         rows = []
-        for row, booking in pair_reinterpreted_rows(untimed, own, self._state):
+        replaceable = [booking for booking in own if booking.is_active and self._options.changes_bookings]
+        for row, booking in pair_reinterpreted_rows(untimed, replaceable, self._state):
             compared[row.index] = self._comparer.replace_untimed_row(row, booking)
+            rows.append(row)
+        pairing = UntimedPairing(
+            [each for each in own if not each.outcome.fit.hours and each not in self._comparer.claimed],
+            self._state,
+            self._merger.is_unchanged,
+            may_change=lambda _row, booking: not self._coverage.unclear_keys(booking),
+            is_complete=lambda section: self._options.releases_missing and self._coverage.covers_section(section),
+        )
+        reinterpreted = {row.index for row in rows}
+        others = {index: request for index, request in enumerate(untimed) if index not in reinterpreted}
+        for row in pairing.run(others, retries_denials=self._options.again):
+            compared[row.index] = self._comparer.compare_untimed_row(row)
             rows.append(row)
         return rows
 
@@ -431,7 +450,7 @@ class ListComparison:
         """Sort the bookings without a row into `unclear`, `missing` and `unlisted`."""
         if not bookings:
             return
-        sent_keys = untimed_keys(requests, self._state)
+        sent_keys = untimed_keys(requests, self._state) - {each.request.key for each in bookings if is_amended(each)}
         listed_names = {(request.faculty_id, name) for request in requests for name in request.names}
         for booking in bookings:
             if booking in self._comparer.claimed or not self._coverage.includes_booking(booking):

@@ -113,6 +113,12 @@ class RowComparer:
         self.claimed.add(booking)
         return self._if_allowed(row, comparison)
 
+    def compare_untimed_row(self, row: ListRow) -> RowComparison:
+        if row.is_unpaired:
+            return RowComparison(row.request)
+        self.claimed.update([row.booking] if row.booking else row.candidates)
+        return self.compare(row)
+
     def _if_allowed(self, row: ListRow, comparison: RowComparison) -> RowComparison:
         return self._check_permission(row, self._without_past_changes(row, comparison))
 

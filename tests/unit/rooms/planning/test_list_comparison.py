@@ -373,10 +373,10 @@ def test_list_of_an_earlier_release_books_nothing_and_its_rows_can_change_or_lea
     assert registrar.sections()[0].fit.seats == 62
 
 
-def test_changed_row_without_meeting_times_is_new_and_its_old_request_is_missing():
+def test_request_without_meeting_times_can_be_missing():
     registrar = Registrar()
     registrar.send("Art,1,20", "Course,Classrooms,Students\n")
-    registrar.send("Art,1,35", "Course,Classrooms,Students\n")
+    registrar.send("Law,1,35", "Course,Classrooms,Students\n")
     assert registrar.kinds() == ["new", "Art"]
 
 
