@@ -83,8 +83,6 @@ def _describe_unrelated_list(preview: ListPreview, term: str, translate: Transla
 
 def first_day_in_words(preview: ListPreview, translate: Translations) -> str:
     """Say from which day an import applies, or return "" if it applies to the whole term."""
-    if preview.is_term_over:
-        return translate("plan.term_over")
     if preview.first_day is None:
         return ""
     key = "plan.past_locked" if preview.options.is_past_locked else "plan.from_today"
@@ -154,9 +152,7 @@ def could_spreading_help(preview: ListPreview) -> bool:
 def could_moves_help(preview: ListPreview) -> bool:
     """Return whether a section lacks seats, or a room although it fits one, and existing allocations could be moved."""
     causes = {shortage.cause for shortage in preview.unassigned_reasons.values()} - {Cause.NO_SUITABLE_ROOM}
-    is_crowded = (
-        any(row.too_small and row.times and not row.unseated for row in preview.rows) and not preview.is_term_over
-    )
+    is_crowded = any(row.too_small and row.times and not row.unseated for row in preview.rows)
     return not preview.options.move and (is_crowded or (preview.may_move and bool(causes)))
 
 

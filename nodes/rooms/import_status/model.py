@@ -12,6 +12,9 @@ STATUSES_MAX: Final = 20
 _FAILURE_PRIORITY_S: Final = 7 * 24 * 3600
 """A failure outlasts the successes of this period, so that other lists cannot push it out before anyone sees it."""
 
+_ENDED_TERM_FAILURE_S: Final = 7 * 24 * 3600
+"""How long a failure in an ended term counts. A job that still runs renews it, and a removed job stops alerting."""
+
 _Timestamp = Annotated[float, msgspec.Meta(ge=0, le=2**37)]
 """Seconds since the Unix epoch. The bound keeps a damaged value within the range of `datetime`."""
 
@@ -33,6 +36,7 @@ class ImportStatus(msgspec.Struct, frozen=True):
     - `released`, `total`: for OVER_LIMIT, how many of the list's bookings it would have released
     - `problems`: for IMPORTED, the number of rows that were not applied and that only its output shows
     - `last_success_s`, `last_error_s`: of this import and those that it replaces, or 0
+    - `is_term_over`: whether the term had ended when the import began
     """
 
     term: str
@@ -46,6 +50,7 @@ class ImportStatus(msgspec.Struct, frozen=True):
     problems: int = 0
     last_success_s: _Timestamp = 0
     last_error_s: _Timestamp = 0
+    is_term_over: bool = False
 
     @property
     def has_failed(self) -> bool:
@@ -55,10 +60,16 @@ class ImportStatus(msgspec.Struct, frozen=True):
     def key(self) -> tuple[str, str, str]:
         return self.term, self.list_name, self.sender
 
+    def is_recent_failure_in_ended_term(self, now_s: float) -> bool:
+        """Return whether to report it, although the statuses of an ended term are otherwise ignored."""
+        return self.is_term_over and self.has_failed and now_s - self.time_s < _ENDED_TERM_FAILURE_S
+
     def replaces(self, earlier: ImportStatus) -> bool:
         # One sender may import each faculty's list under the same name, and one's success must not hide a refusal.
         has_common_faculty = not earlier.faculty_ids or not set(earlier.faculty_ids).isdisjoint(self.faculty_ids)
-        return self.key == earlier.key and has_common_faculty
+        # A job that wrote to an ended term is repaired by sending its list to another term.
+        term = earlier.term if earlier.is_term_over else self.term
+        return (term, self.list_name, self.sender) == earlier.key and has_common_faculty
 
 
 def latest_statuses(statuses: Iterable[ImportStatus]) -> list[ImportStatus]:

@@ -16,6 +16,7 @@ from ops.services.bookings.new_requests import default_start_date
 from ops.services.imports.booked_dates import read_booked_dates
 from ops.services.imports.bulk_submit import BulkSubmission
 from ops.services.imports.continuation import export_digest, import_digest
+from ops.services.imports.ended_term import refuse_ended_term
 from ops.services.imports.errors import ReleaseLimitReached
 from ops.services.imports.import_preview import (
     PlanningProgress,
@@ -39,6 +40,7 @@ from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.import_options import ImportOptions, ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.preview_results import ListPreview, PreviewRow
+from projections.rooms.planning.term_bookings import ImportHistory
 
 _TERM_REFUSALS: Final = (UNKNOWN_TERM, TERM_CLOSED, RULE_VIOLATION)
 
@@ -67,7 +69,7 @@ class ListImport:
     A front end overrides `show_planning`, `show_sending`, `send_round` and `replan` to display progress, or to let the
     user confirm a new plan.
 
-    - `whole_term`: whether it also applies to the days of a running term that are over
+    - `whole_term`: whether it also applies to the days that are over. A term that has ended requires it
     - `bypasses_faculties`: False if the requests go through faculty processes, so that the term's rules apply
     - `preview`: the result of `plan`; nothing can be sent without one
     - `mismatches`: the results that differ from the preview, each with its cause
@@ -100,7 +102,8 @@ class ListImport:
     def plan(self, earlier: ListPreview | None = None) -> ListPreview:
         """Plan and dry-run the rows. They keep the rooms of an `earlier` preview where possible.
 
-        New and changed rows with doubtful weeks leave `parsed_file`. Raises OperationError if there is no log.
+        New and changed rows with doubtful weeks leave `parsed_file`. Raises TermEnded, or another OperationError if
+        there is no log.
         """
         since = default_start_date(whole_term=self.whole_term)
         self.options = self.options._replace(since=since, by_faculty=operator_of(self.actor) is None)
@@ -274,7 +277,7 @@ class ListImport:
     def _compute_preview(self, options: ImportOptions, earlier: ListPreview | None) -> ListPreview:
         # The plan must know what has been sent so far.
         receipt = None if self.submission is None else self.submission.last_receipt
-        history = self.log.query_after(partial(read_import_history, term=self.term), receipt)
+        history = self.log.query_after(self._read_term, receipt)
         unclear_sections = unreadable_row_sections(self.parsed_file)
         context = ListContext(
             history,
@@ -298,6 +301,11 @@ class ListImport:
                 self.show_planning(item)
         assert isinstance(item, ListPreview), "the last item is the preview"
         return item
+
+    def _read_term(self, history: RequestHistory) -> ImportHistory:
+        is_operator = self.bypasses_faculties and operator_of(self.actor) is not None
+        refuse_ended_term(history, self.config, self.term, whole_term=self.whole_term, is_operator=is_operator)
+        return read_import_history(history, self.term)
 
     def _continued_id(self, continuable: Mapping[str, str], options: ImportOptions) -> str:
         """Return the id under which a part of this import was sent, if any."""

@@ -30,11 +30,13 @@ def list_import_lines(
     faculty_ids: Collection[int] = (),
     term: str | None = None,
 ) -> list[ImportLine]:
-    """Return the lines of the terms that have not ended, failures first. `faculty_ids` and `term` limit them."""
+    """Return the lines that are still of interest, failures first. `faculty_ids` and `term` limit them."""
     lines = []
+    now_s = today.wall_clock_us() / 1_000_000
     for status in read_import_statuses(*(server.data for server in config.servers)):
         concerns_reader = not faculty_ids or any(each in faculty_ids for each in status.faculty_ids)
-        if concerns_reader and term in (None, status.term) and _is_term_ongoing(config, history, status.term):
+        is_current = _is_term_ongoing(config, history, status.term) or status.is_recent_failure_in_ended_term(now_s)
+        if concerns_reader and term in (None, status.term) and is_current:
             subject = _describe_list(status, config.faculty_names(), translate)
             lines.append(ImportLine(subject, _describe_outcome(status, translate), status.has_failed))
     return sorted(lines, key=lambda line: (not line.has_failed, line.subject))
@@ -59,6 +61,8 @@ def _describe_list(status: ImportStatus, faculty_names: Mapping[int, str], trans
 def _describe_outcome(status: ImportStatus, translate: Translations) -> str:
     when = _describe_time(status.time_s, translate)
     sentences = [translate(f"import_status.{status.outcome}", when=when, released=status.released, total=status.total)]
+    if status.is_term_over and status.has_failed:
+        sentences.append(translate("import_status.term_over"))
     if status.problems:
         sentences.append(translate("import_status.problems", count=status.problems))
     if status.has_failed and status.last_success_s:

@@ -10,6 +10,7 @@ from nodes.config import today
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.import_status.file import RunningImport, read_import_statuses
 from nodes.rooms.import_status.model import ImportOutcome, ImportStatus
+from ops.config import time_zone
 from ops.errors import REFUSED, USAGE, classify_error
 from ops.lists.request_import import RequestImport
 from ops.services.errors import Forbidden
@@ -43,6 +44,8 @@ class ImportRecorder:
         self._job: ListImport | None = None
         # The servers publish the status without authentication, and a token may be named after a person.
         status = ImportStatus(term, list_name, sha256(actor.name.encode()).hexdigest()[:16])
+        if last_day := config.logged.last_days.get(term):
+            status = replace(status, is_term_over=last_day < str(time_zone.today()))
         # The list may turn out to be unreadable. Its faculties are then the given one, if the sender acts for it, or
         # those of the sender's only list with this name.
         earlier = [each for each in read_import_statuses(*directories) if each.key == status.key]

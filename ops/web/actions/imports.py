@@ -2,7 +2,6 @@
 
 import threading
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple
 
@@ -12,6 +11,7 @@ from ops.errors import OperationError
 from ops.lists.request_import import RequestImport
 from ops.lists.tables.columns import ROOM
 from ops.services.imports.bulk_submit import BulkSubmission
+from ops.services.imports.ended_term import TermEnded
 from ops.services.imports.import_preview import PlanningProgress
 from ops.services.imports.list_import import ListImport
 from ops.services.imports.preview_mismatches import MismatchCause
@@ -57,6 +57,7 @@ class ImportJob(ListImport):
     - `file_as_read`: the file before `file_choices` were applied
     - `uncombined_file`: the file after only the choice about its rooms was applied
     - `answered_rows`: for each row whose question the user has answered, the key in `ImportOptions.answers`
+    - `ended_term`: set instead of a preview if the term has ended
     - `refusal`: why the servers refused the changes of an earlier preview
     - `lost_names`: the classes that lost their rooms through that refusal
     - `error`: the error that stopped the sending
@@ -72,6 +73,7 @@ class ImportJob(ListImport):
     uncombined_file: RequestImport | None = None
     file_choices: FileChoices = PRESELECTED_CHOICES
     answered_rows: Mapping[tuple[object, ...], tuple[int, str]] = field(default_factory=dict)
+    ended_term: TermEnded | None = None
     is_sending: bool = False
     refusal: str | None = None
     lost_names: Sequence[str] = ()
@@ -196,9 +198,13 @@ class ImportJob(ListImport):
 
     def _plan_in_background(self, earlier_preview: ListPreview | None) -> None:
         preview = None
+        self.ended_term = None
         try:
-            with suppress(OperationError):  # no local log is readable
-                preview = self.plan(earlier_preview)
+            preview = self.plan(earlier_preview)
+        except TermEnded as error:
+            self.ended_term = error
+        except OperationError:  # no local log is readable, which the page reports
+            pass
         finally:
             self.preview, self.planning_progress = preview, None
             self._preview_ready.set()

@@ -50,10 +50,6 @@ class DateScope(NamedTuple):
 WHOLE: Final = DateScope()
 
 
-def is_term_over(calendar: TermCalendar | None, since: str) -> bool:
-    return calendar is not None and bool(since) and parse_date(since) > calendar.last
-
-
 def date_scope(
     calendar: TermCalendar | None, since: str = "", first: str = "", last: str = "", since_minute: int = 0
 ) -> DateScope:

@@ -17,7 +17,8 @@ class ImportOptions(NamedTuple):
     ignore_order: Let the plan leave out a section that file order would serve, if more sections then fit.
     move: Let the plan move existing allocations to other rooms.
     by_faculty: Amend each faculty's requests in separate corrections, for a user without an operator's key.
-    since: The day from which the import applies in a running term, as in `Requirements`.
+    since: The day from which the import applies in a running term, as in `Requirements`. It must not follow the
+        term's last day.
     list_name: Keeps this list apart from others that have the same section names.
     adopts: Let a row take over an overlapping booking of its section that was made by hand.
     overruled: The indexes of the rows that win their conflicts, and may take over such a booking.

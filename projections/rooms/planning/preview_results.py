@@ -7,7 +7,7 @@ from typing import NamedTuple, TypeAlias
 from projections.rooms.commands import ACCEPTED, Change, CorrectPlacements, Result
 from projections.rooms.decisions.blocking_requests import HeldRoom
 from projections.rooms.domain.clashes import Clash
-from projections.rooms.domain.date_scope import date_scope, is_term_over
+from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.questions import Question
@@ -248,11 +248,6 @@ class ListPreview(NamedTuple):
     rows_at_risk: Sequence[int] = ()
     questions: Sequence[CorrectPlacements] = ()
     unfinished: Sequence[SupersededAllocation] = ()
-
-    @property
-    def is_term_over(self) -> bool:
-        """Whether the term has ended, so that the import leaves its bookings alone."""
-        return is_term_over(self.calendar, self.options.since)
 
     @property
     def withdrawn_bookings(self) -> Sequence[UnpairedBooking]:

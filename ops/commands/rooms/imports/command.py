@@ -44,7 +44,7 @@ def _parse_release_limit(_context: click.Context, _option: click.Parameter, text
 @click.option("--faculty", "faculty_id", type=int, metavar="ID", help="The faculty, if the file names none.")
 @click.option("--term", type=NAME, help="The term (default: the current one).")
 @click.option("--from", "first", type=DATE, metavar="DATE", help="The term's first day, if it has none.")
-@click.option("--whole-term", is_flag=True, help="In a running term, include the days that are over.")
+@click.option("--whole-term", is_flag=True, help="Include the days that are over. An ended term needs this.")
 @encoding_option
 @columns_option
 @click.option("--keep-columns", is_flag=True, help="Use these --columns for later lists too.")

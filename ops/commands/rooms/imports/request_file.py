@@ -62,6 +62,7 @@ from ops.services.imports.bulk_submit import (
     BulkSubmission,
     current_rooms,
 )
+from ops.services.imports.ended_term import TermEnded
 from ops.services.imports.errors import FacultyUnreachable, ImportInterrupted, ImportRefused
 from ops.services.imports.import_preview import (
     YOUNG_OBJECTS_MAX,
@@ -317,8 +318,12 @@ class _TerminalImport(ListImport):
     release_limit_name = "--release-limit"
 
     def plan(self, earlier: ListPreview | None = None) -> ListPreview:
-        with self.progress_line.erase_on_exit():
-            return super().plan(earlier)
+        try:
+            with self.progress_line.erase_on_exit():
+                return super().plan(earlier)
+        except TermEnded as error:
+            message = error.describe("pass --term, or run aulario term use", "pass --whole-term")
+            raise OperationError(printable_text(message), REFUSED) from None
 
     def show_planning(self, progress: PlanningProgress) -> None:
         self.progress_line.show(_SAY(f"plan.phases.{progress.phase or 'start'}", count=progress.assigned_count))

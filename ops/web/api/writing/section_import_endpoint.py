@@ -31,7 +31,7 @@ RESULT_KEPT_S: Final = 60.0
 class ImportParameters(Input):
     term: Name
     keep: Annotated[bool, Meta(description="Keep the requests of changed rows, and add new ones.")] = False
-    whole_term: Annotated[bool, Meta(description="In a running term, include the days that are over.")] = False
+    whole_term: Annotated[bool, Meta(description="Include the days that are over. An ended term needs this.")] = False
     release_missing: Annotated[bool, Meta(description="Release the imported sections that the list lacks.")] = False
     release_limit: Annotated[
         str | None,

@@ -5,7 +5,7 @@ from dataclasses import replace
 from functools import cached_property
 
 from projections.rooms.commands import Amendment
-from projections.rooms.domain.date_scope import date_scope, is_term_over
+from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.origin import KEPT, NOT_KEPT, Origin
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.domain.transaction_ids import request_id_of
@@ -91,7 +91,6 @@ class ListComparison:
         self._outcomes = outcomes
         self._options = options
         self._context = context
-        self._is_term_over = is_term_over(term.calendar, options.since)
         self._merger = RowMerger(
             term,
             options.since,
@@ -202,7 +201,7 @@ class ListComparison:
                     self.questioned.append(booking.request.key)
 
     def _find_askable_bookings(self, bookings: Sequence[TermBooking]) -> list[TermBooking]:
-        if not self._context.is_operator or self._is_term_over:
+        if not self._context.is_operator:
             return []
         own = [each for each in bookings if each.has_origin and each.origin.list_name == self._options.list_name]
         return [booking for booking in own if booking.is_active and self._comparer.may_amend(booking)]
@@ -421,7 +420,7 @@ class ListComparison:
     def _add_optional_changes(self, row: ListRow, comparison: RowComparison) -> None:
         """Add a row to `awaiting_rooms` or `origin_updates`, if it belongs there."""
         # A sender who has only programs' keys can still send an unchanged list.
-        if not self._context.is_operator or self._is_term_over:
+        if not self._context.is_operator:
             return
         booking = comparison.booking
         room = row.origin.room
@@ -491,7 +490,7 @@ class ListComparison:
         # An export cannot list a class without a room.
         is_denial = booking.has_origin and outcome.ending == DENIED and self._context.exported is None
         is_open = booking.is_active or (is_denial and (open_denials is None or outcome.seq in open_denials))
-        if self._is_term_over or not (is_open and self._pairing.is_from_this_list(booking)):
+        if not (is_open and self._pairing.is_from_this_list(booking)):
             return False
         if releasable is not None and booking.request.transaction_id not in releasable:
             return False

@@ -5,7 +5,7 @@ from collections.abc import Collection, Hashable, Sequence
 from dataclasses import replace
 from itertools import chain
 
-from projections.rooms.domain.date_scope import date_scope, is_term_over
+from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.origin import MEANS_WEEKS, stated_times
 from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.requested_dates import has_past_meeting, is_single_date
@@ -74,7 +74,6 @@ class RowComparer:
         self._context = context
         self._merger = merger
         self._pairing = pairing
-        self._is_term_over = is_term_over(term.calendar, options.since)
         self._withdrawn_by_row = pairing.find_returning_rows(withdrawn) if withdrawn else {}
         predecessors = chain((row.former for row in rows), self._withdrawn_by_row.values())
         self.inheritance = EditInheritance(term, options.since, merger, context.history, predecessors)
@@ -95,7 +94,7 @@ class RowComparer:
             return RowComparison(row.request, kept)
         comparison = self._compare(row)
         comparison = self._with_left_over(row, comparison)
-        return self._if_allowed(row, comparison)
+        return self._check_permission(row, comparison)
 
     def _index_bookings_outside_list(self, unpaired: Sequence[TermBooking]) -> None:
         """Index by faculty and name the active bookings that were made by hand or by other lists."""
@@ -111,16 +110,13 @@ class RowComparer:
         if not changes and not comparison.request.meanings and row.names == booking.names:
             comparison = RowComparison(row.request, booking)  # the list only lacks the meaning's column
         self.claimed.add(booking)
-        return self._if_allowed(row, comparison)
+        return self._check_permission(row, comparison)
 
     def compare_untimed_row(self, row: ListRow) -> RowComparison:
         if row.is_unpaired:
             return RowComparison(row.request)
         self.claimed.update([row.booking] if row.booking else row.candidates)
         return self.compare(row)
-
-    def _if_allowed(self, row: ListRow, comparison: RowComparison) -> RowComparison:
-        return self._check_permission(row, self._without_past_changes(row, comparison))
 
     def _with_left_over(self, row: ListRow, comparison: RowComparison) -> RowComparison:
         """Add the bookings that an interrupted import did not release after it had requested the row's rooms."""
@@ -255,8 +251,7 @@ class RowComparer:
         for booking in earlier:
             self._keep_answered_fields(row, booking)
         edited = [booking for booking in earlier if self.inheritance.was_released_with_edits(booking)]
-        may_correct = self._context.is_operator and not self._is_term_over
-        if not (edited and may_correct and all(map(self.may_amend, edited))):
+        if not (edited and self._context.is_operator and all(map(self.may_amend, edited))):
             # If the row names no room, or one that is taken, the rest of the timetable should not change either.
             rooms = {room for booking in earlier if booking.origin.has_kept_rooms for room in booking.outcome.positions}
             is_clear = len(rooms) == 1 and (self._context.keeps_rooms or row.request.keeps_room)
@@ -473,14 +468,6 @@ class RowComparer:
         request = row.request._replace(room=whole.request.room, keeps_room=whole.request.keeps_room)
         return comparison._replace(request=request) if comparison.booking or comparison.conflict else comparison
 
-    def _without_past_changes(self, row: ListRow, comparison: RowComparison) -> RowComparison:
-        """After the term's last day, leave every booking alone. Only rows that never met are requested."""
-        if not self._is_term_over or not self._options.changes_bookings:
-            return comparison
-        if comparison.former:
-            return self.report_conflict(row, Conflict.TERM_OVER, comparison.former, comparison.changes)
-        return comparison
-
     def without_repeated_past(
         self, row: ListRow, comparison: RowComparison, sections: ReleasedSections
     ) -> RowComparison:
@@ -505,8 +492,6 @@ class RowComparer:
         first_day = sections.first_free_day(bookings, today)
         if not is_over(stated_times(comparison.request.requirements), calendar, first_day):
             return comparison._replace(first_day=first_day)
-        if self._is_term_over:
-            return self.report_conflict(row, Conflict.TERM_OVER, ())
         return RowComparison(row.request, sections.last_holder(row, bookings))
 
     def _release_if_over(self, row: ListRow, comparison: RowComparison, sections: ReleasedSections) -> RowComparison:

@@ -264,8 +264,7 @@ class RequestTrial:
             over_capacity={*kept, *self._over_capacity},
             uses_nearly_free_rooms=self._books_around_dates,
         )
-        is_moving = preview.options.move and not preview.is_term_over
-        plan = planner(state, open_term, sections, move=is_moving, since=self._dry_run.since)
+        plan = planner(state, open_term, sections, move=preview.options.move, since=self._dry_run.since)
         moves = []
         for move in plan.moves:
             change = Change(move.faculty_id, move.transaction_id, move.room, move.to)
@@ -278,7 +277,7 @@ class RequestTrial:
                 plan = planner(state, open_term, sections, move=False, since=self._dry_run.since)
                 moves = []
                 preview = preview._replace(moves_refused=refusal.reason)
-        may_move = not preview.is_term_over and any(allocation.hours for allocation in state.allocations(open_term))
+        may_move = any(allocation.hours for allocation in state.allocations(open_term))
         return preview._replace(plan=plan, moves=moves, may_move=may_move)
 
     def _keeps_planned_room(self, row: PreviewRow) -> bool:

@@ -7,7 +7,7 @@ import pytest
 from projections.rooms.directory.events import ErasureOrdered
 from projections.rooms.domain.questions import Question
 from projections.rooms.queries.import_changes import last_import
-from tests.laws.campus import TERM, Campus, run_command
+from tests.laws.campus import Campus, run_command
 from tests.unit.ops.services.erasure.rewriting import rewrite
 from tests.unit.rooms.planning.office import HEADER, KEEP, Office, dated, day, ranged
 
@@ -344,11 +344,3 @@ def test_dismissed_denial_does_not_fail_the_import(office):
     office.run("dismiss", "Art 1")
     office.send(art())
     assert (office.status, office.results[0]["change"]) == (0, denied[0]["change"])
-
-
-def test_nothing_is_asked_after_the_term(office):
-    office.send(art())
-    office.advance(12)
-    seq = office.campus.history.seq
-    assert office.send(art("Tu 8-10"), "--term", TERM) == ["conflicting"]
-    assert office.campus.history.seq == seq

@@ -4,7 +4,6 @@ import pytest
 
 from projections.rooms.commands import ACCEPTED, Amendment, Change
 from projections.rooms.domain.meeting_times import parse_meeting_times
-from projections.rooms.domain.requirements import WHOLE_TERM
 from projections.rooms.planning.matching.comparison_results import Conflict
 from tests.unit.rooms.planning.registrar import Registrar
 
@@ -15,7 +14,7 @@ CLASSES = "Course,Section,Students,Hours,Taught with\n"
 FACULTIES = "Faculty,CRN,Course,Section,Students,Hours\n"
 ASKING = {"replaces": None}
 KEEPING = {"replaces": None, "keeps_rooms": True}
-TODAY, AFTER_TERM = "2026-10-05", "2026-12-21"
+TODAY = "2026-10-05"
 
 
 @pytest.fixture
@@ -329,17 +328,6 @@ def test_room_that_was_also_changed_by_hand_is_a_conflict(registrar):
     assert registrar.send("Art,A,20,Mo 8-10,large", ROOMS, **KEEPING).rows[0].conflict == Conflict.CORRECTED
     registrar.send("Art,A,20,Mo 8-10,large", ROOMS, keeps_rooms=True)
     assert registrar.rooms() == ["Art A 20 MO 08 large"]
-
-
-def test_after_the_term_only_a_whole_term_import_changes_meetings(registrar):
-    registrar.send("Art,A,20,Mo 8-10,\nLaw,A,20,Tu 8-10,\nBio,A,20,We 8-10,", since=AFTER_TERM)
-    assert len(registrar.rooms()) == 3
-    registrar.send("Art,A,20,Mo 8-10,\nLaw,A,20,Tu 8-10,", since=TODAY, releases_missing=True)
-    seq, rows = registrar.seq, "Art,A,80,Mo 8-10,\nBio,A,20,We 8-10,"
-    preview = registrar.send(rows, since=AFTER_TERM, releases_missing=True)
-    assert (registrar.seq, [row.conflict for row in preview.rows]) == (seq, [Conflict.TERM_OVER] * 2)
-    registrar.send("Art,A,80,Mo 8-10,", since=WHOLE_TERM, releases_missing=True)
-    assert registrar.rooms()[0] == "Art A 80 MO 08 large" and "Law A" not in registrar.names()
 
 
 def test_renamed_course_that_joins_a_class_is_recognized_by_its_crn(office):

@@ -10,7 +10,7 @@ from nodes.config.cluster import ClusterConfig
 from ops.services.imports.bulk_submit import current_rooms
 from ops.services.imports.import_results import ImportReport, RowKind, RowResult
 from ops.services.imports.permissions import may_change_bookings, may_change_faculty
-from ops.text.dates import date_in_words, requested_times_in_words
+from ops.text.dates import date_in_words, date_with_year_in_words, requested_times_in_words
 from ops.text.diagnostics import SHOWN_LINES, diagnostic_in_words, diagnostics_in_words
 from ops.text.import_plans import (
     could_moves_help,
@@ -150,6 +150,7 @@ class ImportView:
             "classes": self._describe_combinable_groups(clashing=False),
             "clashes": self._describe_combinable_groups(clashing=True),
             "refusal_detail": translate_refusal(reason, translate) if isinstance(reason, DetailedReason) else "",
+            "last_day": date_with_year_in_words(job.ended_term.last_day, translate) if job.ended_term else "",
             "halted": self._why_halted(),
             "differing": list(self._describe_mismatches()),
             "row_notes": list(self._row_notes()),

@@ -381,7 +381,7 @@ class _ImportPages:
         answers = [field for field in fields.multi_items() if field[0] in ANSWER_FIELDS]
         choices = [field for field in fields.multi_items() if field[0] not in ANSWER_FIELDS]
         form = {**review.same_file_form, "pendientes": urlencode(choices)}
-        form |= {name: str(fields[name]) for name in WeekNumbersFields._fields if name in fields}
+        form |= {name: str(fields[name]) for name in (*WeekNumbersFields._fields, "todo") if name in fields}
         return await self.handle_upload(request, FormData([*form.items(), *answers]))
 
     async def _send_unless_outdated(
@@ -428,7 +428,9 @@ class _ImportPages:
 
 
 def _changes_reading(fields: FormData, review: FileReview) -> bool:
-    """Return whether the preview's form has new answers about the file's columns, values or weeks."""
+    """Return whether the preview's form has new answers about the file's columns, values, weeks or past days."""
+    if "todo" in fields and "todo" not in review.same_file_form:
+        return True
     shown = WeekNumbersFields.of(review.same_file_form)
     chosen = WeekNumbersFields.of(fields) if "semanas" in fields else shown
     has_new_weeks = (chosen.numbering, chosen.counts_from_date) != (shown.numbering, shown.counts_from_date)
