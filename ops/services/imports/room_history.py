@@ -1,4 +1,4 @@
-"""Find out from the history why an imported booking has its rooms."""
+"""Find out from the history why a booking has its rooms."""
 
 from collections.abc import Mapping
 from itertools import chain
@@ -10,9 +10,11 @@ from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
 from projections.rooms.domain.questions import Question
 from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.history.booking import Booking, BookingStep
+from projections.rooms.history.columns import CONFIRMED, RELEASED
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.matching.comparison_results import Conflict
 from projections.rooms.planning.term_bookings import RoomSources
+from projections.rooms.policies.base import PLANNED
 
 
 def read_room_sources(history: RequestHistory, term: str) -> dict[int, RoomSources]:
@@ -34,6 +36,21 @@ def read_room_sources(history: RequestHistory, term: str) -> dict[int, RoomSourc
                 sources[booking.answered_seq] = own._replace(by_hand=own.by_hand | inherited)
                 moved.append(booking)
     return sources
+
+
+def read_requested_rooms(history: RequestHistory, term: str) -> dict[int, tuple[int, ...]]:
+    """Return the rooms that a person asked for by name, by the event that confirmed the booking."""
+    requested = {}
+    for booking in history.bookings(term, (CONFIRMED, RELEASED)):
+        attribution = history.attribution(booking.number)
+        if attribution and attribution.import_id:  # a plan chose its room
+            continue
+        # Imports of early releases have no id. A booking that was made by hand for a denied row has room counts.
+        origin = booking.at(0).origin
+        is_imported = origin is not None and not origin.room_counts
+        if booking.parameters.policy == PLANNED and not is_imported:
+            requested[booking.answered_seq] = tuple(chain(*booking.proposed_rooms))
+    return requested
 
 
 def _inherited_rooms(booking: Booking, sources: Mapping[int, RoomSources]) -> frozenset[int]:
@@ -64,8 +81,8 @@ def _trace_rooms(booking: Booking, closure_seqs: set[int]) -> RoomSources:
             sources = _after_import(sources, step)
         elif is_closure:
             sources = _after_closure(sources, step)
-        else:
-            sources = sources._replace(by_hand=sources.by_hand | (_destinations(step) - sources.imported))
+        elif chosen := _destinations(step) - sources.imported:
+            sources = sources._replace(by_hand=sources.by_hand | chosen, accepted_seats=step.after.requirements.seats)
     return sources
 
 
@@ -109,7 +126,9 @@ def _after_import(sources: RoomSources, step: BookingStep) -> RoomSources:
         highest = seats_during(requirements, union(_coming_times(step.after, step).values()), step.after.calendar)
         is_outgrown = 0 < seats < max(requirements.seats, highest)
     imported = given | (sources.imported & rooms) if given else sources.imported
-    return RoomSources(imported, sources.by_hand - given, sources.by_closure - given, is_outgrown)
+    return RoomSources(
+        imported, sources.by_hand - given, sources.by_closure - given, is_outgrown, sources.accepted_seats
+    )
 
 
 def _after_closure(sources: RoomSources, step: BookingStep) -> RoomSources:

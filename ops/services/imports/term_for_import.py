@@ -15,7 +15,7 @@ from ops.lists.list_options import BookedPart, ListedBooking, TermDetails
 from ops.services.imports.booked_rooms import find_booked_rooms
 from ops.services.imports.continuation import continuable_imports
 from ops.services.imports.edit_history import is_answer_void, is_by_import, is_edited_replacement
-from ops.services.imports.room_history import read_room_sources
+from ops.services.imports.room_history import read_requested_rooms, read_room_sources
 from ops.services.imports.unseated_meetings import read_unseated_meetings
 from ops.services.outside_accounts import university_domains
 from ops.text.reasons import HOURS_CHANGED, IMPORT_UNDONE, ROW_CHANGED, ROW_MISSING
@@ -263,6 +263,7 @@ def read_import_history(history: RequestHistory, term: str) -> ImportHistory:
         void_answers={booking.answered_seq for booking in revised if is_answer_void(booking)},
         edited={booking.answered_seq for booking in revised if is_edited_replacement(booking)},
         last_states=last_states,
+        requested_rooms=read_requested_rooms(history, term),
     )
 
 

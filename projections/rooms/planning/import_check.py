@@ -436,7 +436,7 @@ class _SectionCheck:
                 yield Violation(CheckRule.EDITED_ENROLLMENT, self.name, meeting, is_waived_by_replace=True)
 
     def _lost_rooms(self, old: _BookedMeetings) -> Iterator[Violation]:
-        for meeting, rooms in () if self.options.move else sorted(old.chosen_rooms.items()):
+        for meeting, rooms in sorted(old.chosen_rooms.items()):
             successors = self._find_successors(old, meeting)
             if not successors or any(rooms <= new.rooms_at(other, self.term) for new, other in successors):
                 continue

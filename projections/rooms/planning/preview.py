@@ -223,9 +223,8 @@ class ImportPreview:
         preview = preview._replace(steps=changes.steps)
         preview = preview._replace(missing_members=list(preparer.describe_missing_members(comparison, changes.rows)))
 
-        over_capacity = context.history.over_capacity
         trial = RequestTrial(
-            dry_run, term, rows, planner, changes.awaited_rooms, over_capacity, context.books_around_dates
+            dry_run, term, rows, planner, changes.awaited_rooms, context.history, context.books_around_dates
         )
         preview, decided_rows = trial.run(preview)
         rows |= decided_rows

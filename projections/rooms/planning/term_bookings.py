@@ -33,13 +33,15 @@ class RoomSources(NamedTuple):
     """How a booking got its rooms, which are given by catalog position. It may have left some of them since.
 
     `imported` are those from the latest import that gave it any. `is_outgrown` means that an import moved it out of
-    the room that its row still names, because that had too few seats.
+    the room that its row still names, because that had too few seats. `accepted_seats` is its enrollment at the latest
+    move by hand.
     """
 
     imported: frozenset[int] = frozenset()
     by_hand: frozenset[int] = frozenset()
     by_closure: frozenset[int] = frozenset()
     is_outgrown: bool = False
+    accepted_seats: int = 0
 
 
 class ImportHistory(NamedTuple):
@@ -59,6 +61,7 @@ class ImportHistory(NamedTuple):
     - `unseated`: by id, the meetings that each continuable import may have been interrupted before seating
     - `void_answers`: they were edited after someone had answered that the list's values are to be used
     - `edited`: they replace other bookings, and someone has changed them since their import
+    - `requested_rooms`: the positions of the rooms that a person asked for by name when booking
     - `last_states`: how the bookings that an import released as missing were before, unless they cannot have had edits
     """
 
@@ -76,6 +79,7 @@ class ImportHistory(NamedTuple):
     void_answers: Collection[int] = frozenset()
     edited: Collection[int] = frozenset()
     last_states: Mapping[int, BookingState] = frozendict()
+    requested_rooms: Mapping[int, Collection[int]] = frozendict()
 
 
 class SupersededAllocation(NamedTuple):

@@ -15,7 +15,7 @@ from tests.laws.timetable import DETAILS, ROOM, SIZE, TIME, differences, partner
 # -- Only what is named changes
 
 
-@allows("named again edits", "--move may move any class")
+@allows("named again", "--move may move the classes of any list")
 def _(case):
     return "--move" in case.options and case.aspect == ROOM
 

@@ -99,7 +99,7 @@ def import_file(
     rows have hours, each section gets one room for all its hours. If such a row has changed since it was sent, only its
     changed values are applied. This can move the section to another room. With --release-missing, a booking may be
     released before it is replaced, and another request can then take its room. Bookings and corrections made by hand
-    normally stay, but --replace lets a changed row override them, and --move can move a section out of a room that you
+    normally stay, but --replace lets a changed row override them. --move leaves the rooms that people
     chose. Sections that have left the list are reported. Dates in the file, such as those of exams, need a term with
     dates or --from.
 

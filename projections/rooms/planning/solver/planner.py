@@ -44,7 +44,7 @@ def plan_rooms(
     since: str = "",
     out_of_time: Callable[[], bool] = lambda: False,
     progress: Progress = lambda _phase, _assigned_count: None,
-    over_capacity: Collection[tuple[int, str, str]] = (),
+    chosen_rooms: Collection[tuple[int, str, str]] = (),
     named_rooms: _NamedRooms | None = None,
     uses_nearly_free_rooms: bool = False,
 ) -> Plan:
@@ -57,15 +57,15 @@ def plan_rooms(
     - By default, every section that would get a room if the list were decided in order on this state gets one, and
       earlier sections are added first. `ignore_order` lifts that constraint.
     - With `move`, existing allocations may change rooms so that more sections fit. None of them loses its room.
-      In a running term, only their meetings from the day `since` on move.
-    - `move` also finds larger rooms for classes that lack seats, except for bookings with a headcount and those in
-      `over_capacity` (faculty id, transaction id, room). If moves free one of the `named_rooms`, it goes to its section
-      (by index) or allocation (by faculty id and transaction id).
+      In a running term, only their meetings from the day `since` on move. Those in `chosen_rooms` (faculty id,
+      transaction id, room) stay.
+    - `move` also finds larger rooms for classes that lack seats, except for bookings with a headcount. If moves free
+      one of the `named_rooms`, it goes to its section (by index) or allocation (by faculty id and transaction id).
     - With `uses_nearly_free_rooms`, a section's room may be taken on a few of its dates if more sections then fit.
       Send such a section with `Reserve.elsewhere`.
     - Once `out_of_time` returns true, the best plan so far is returned. Otherwise the result is deterministic.
     """
-    allocations = movable_allocations(state, term, since)
+    allocations = movable_allocations(state, term, since, chosen_rooms)
     reporter = _ProgressReporter(out_of_time, progress)
     planner = _Planner(term, sections, allocations if move else (), ignore_order, reporter)
     assignment, alternative = planner.search()
@@ -73,7 +73,7 @@ def plan_rooms(
     is_moving = bool(assignment.problem.homes) or (move and is_crowded)
     moved_allocations = allocations
     if is_moving:
-        assignment = planner.finish_moves(assignment, over_capacity, named_rooms or {})
+        assignment = planner.finish_moves(assignment, named_rooms or {})
         destinations = [assignment.problem.positions[room] for room in assignment.rooms[len(sections) :]]
         moved_allocations = [each._replace(room=room) for each, room in zip(allocations, destinations, strict=True)]
     moves = []
@@ -239,17 +239,15 @@ class _Planner:
         ids = self._term.catalog.ids
         return {index: self._problem.numbers[ids.index(name)] for index, name in names.items() if name and name in ids}
 
-    def finish_moves(
-        self, assignment: Assignment, over_capacity: Collection[tuple[int, str, str]], named_rooms: _NamedRooms
-    ) -> Assignment:
+    def finish_moves(self, assignment: Assignment, named_rooms: _NamedRooms) -> Assignment:
         """Improve the rooms and seat crowded classes, until planning again would move nothing. See `plan_rooms`."""
-        problem, ids = self._build_problem_with_moves, self._term.catalog.ids
+        problem = self._build_problem_with_moves
         assignment = Assignment(problem, (problem.homes | dict(enumerate(assignment.rooms))).items())
         pinned = 0
         names = {}
-        for index, (section, transaction_id, room, *_) in enumerate(self._movable_allocations, len(self._sections)):
+        for index, (section, transaction_id, *_) in enumerate(self._movable_allocations, len(self._sections)):
             names[index] = named_rooms.get((section.faculty_id, transaction_id))
-            if section.fit.headcount or (section.faculty_id, transaction_id, ids[room]) in over_capacity:
+            if section.fit.headcount:
                 pinned |= 1 << index
         targets = self.named_rooms_of_sections(named_rooms) | self._room_numbers(names)
         order = self._largest_first_order if self._ignore_order else self._list_order

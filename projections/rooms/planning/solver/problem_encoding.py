@@ -131,6 +131,8 @@ def _possible_rooms(rooms: TermRooms, allocation: MovableAllocation) -> int:
 
     As in a correction, a request that states no requirements needs as many seats as its present room has.
     """
+    if allocation.is_chosen:
+        return 1 << allocation.room
     section, requirements = allocation.section, allocation.section.fit
     if not (requirements.seats or requirements.needs or requirements.wishes):
         section = section._replace(fit=requirements._replace(seats=rooms.catalog.rooms[allocation.room].seats))

@@ -3,7 +3,7 @@
 Rooms are catalog positions, and sets of rooms are bitmasks.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from itertools import chain
 from typing import NamedTuple
 
@@ -38,7 +38,8 @@ class MovableAllocation(NamedTuple):
     """A confirmed allocation of one room with meeting times, which is the only kind that a plan may move.
 
     If `section` has only the meetings from today on, `all_meetings` has the request's. `placed_at` is set if the
-    allocation had other rooms before, and says when it has this one.
+    allocation had other rooms before, and says when it has this one. `is_chosen` means that a person chose the room, so
+    the allocation stays there.
     """
 
     section: Section
@@ -46,9 +47,12 @@ class MovableAllocation(NamedTuple):
     room: int
     all_meetings: Hours = ()
     placed_at: Times | None = None
+    is_chosen: bool = False
 
 
-def movable_allocations(state: WriteModel, term: Term, since: str = "") -> Sequence[MovableAllocation]:
+def movable_allocations(
+    state: WriteModel, term: Term, since: str, chosen_rooms: Collection[tuple[int, str, str]]
+) -> Sequence[MovableAllocation]:
     """Return the term's confirmed allocations that have one room for all their meetings from `since` on.
 
     In a running term, each is limited to those meetings, because a move leaves the earlier ones where they are.
@@ -66,7 +70,8 @@ def movable_allocations(state: WriteModel, term: Term, since: str = "") -> Seque
         else:
             continue
         if allocation is not None and requested_times(term.calendar, allocation.section.fit.times):
-            allocations.append(allocation)
+            is_chosen = (key[0], allocation.transaction_id, term.catalog.ids[allocation.room]) in chosen_rooms
+            allocations.append(allocation._replace(is_chosen=True) if is_chosen else allocation)
     return allocations
 
 

@@ -1,6 +1,6 @@
 """Dry-run the requests of an import, and choose their rooms and the order in which they are sent."""
 
-from collections.abc import Callable, Collection, Iterable, Sequence, Set
+from collections.abc import Callable, Iterable, Sequence, Set
 from functools import partial
 from typing import TypeAlias
 
@@ -17,6 +17,8 @@ from projections.rooms.planning.preview_results import (
     RowsByIndex,
 )
 from projections.rooms.planning.solver.plan_types import Plan, Section
+from projections.rooms.planning.term_bookings import ImportHistory
+from projections.rooms.planning.trial.chosen_rooms import find_chosen_rooms
 from projections.rooms.planning.trial.dry_run import DryRun
 from projections.rooms.planning.trial.kept_rooms import is_suitable
 from projections.rooms.planning.trial.room_details import count_crowded
@@ -43,7 +45,7 @@ class RequestTrial:
     With `books_around_dates`, a row may get a nearly free room. Its substitutes are sought after all requests, because
     they could take dates from rooms that other classes need.
 
-    `awaited_rooms` is as in `AppliedChanges`, and `over_capacity` as in `plan_rooms`.
+    `awaited_rooms` is as in `AppliedChanges`.
     """
 
     def __init__(
@@ -53,7 +55,7 @@ class RequestTrial:
         rows: RowsByIndex,
         planner: RoomPlanner,
         awaited_rooms: dict[tuple[int, str], str],
-        over_capacity: Collection[tuple[int, str, str]],
+        history: ImportHistory,
         books_around_dates: bool = False,
     ) -> None:
         self._dry_run = dry_run
@@ -61,7 +63,7 @@ class RequestTrial:
         self._rows = dict(rows)
         self._planner = planner
         self._awaited_rooms = awaited_rooms
-        self._over_capacity = over_capacity
+        self._history = history
         self._books_around_dates = books_around_dates
 
     def run(self, preview: ListPreview) -> tuple[ListPreview, RowsByIndex]:
@@ -257,11 +259,14 @@ class RequestTrial:
             for request in requests
         ]
         named = {index: request.room for index, request in enumerate(requests) if request.keeps_room}
-        kept = {(*row.wish.key, row.wish.room) for row in self._rows.values() if row.is_over_capacity}
+        chosen_rooms = {(*row.wish.key, row.wish.room) for row in self._rows.values() if row.is_over_capacity}
+        if preview.options.move:
+            overrides_edits = bool(preview.options.replaces)
+            chosen_rooms |= find_chosen_rooms(state, open_term, self._history, overrides_edits=overrides_edits)
         planner = partial(
             self._planner,
             named_rooms=named | self._awaited_rooms,
-            over_capacity={*kept, *self._over_capacity},
+            chosen_rooms=chosen_rooms,
             uses_nearly_free_rooms=self._books_around_dates,
         )
         plan = planner(state, open_term, sections, move=preview.options.move, since=self._dry_run.since)
