@@ -35,9 +35,9 @@ TERMINAL_TEMPLATES: Final[Mapping[str, str]] = {
         "the section's rows have different weeks or dates, so it is booked for all their weeks; use --apart"
     ),
     "weeks_need_first_day": "the weeks {a} need the dates of the term, or its first day (--from)",
-    "recess_counted_by_default": (
-        "the weeks in column {a} are counted from the start of the term, including {b}: if the list skips that break, "
-        "pass --week-numbers teaching, and otherwise --week-numbers term"
+    "weeks_around_recess": (
+        "the weeks in column {a} may count or skip {b}, so new and changed rows that reach it are left out: pass "
+        "--week-numbers teaching if the list skips that break, and otherwise --week-numbers term"
     ),
     "room_differs": (
         "same time as another row of its section, but another room: only one room is booked. To book both, name one of "

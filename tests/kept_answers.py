@@ -25,7 +25,8 @@ def restore_kept_answers(request):
     for directory, old in before.items():
         if (new := _kept_answers(directory)) != old:
             config = current_configuration(ClusterOptions(directory, None))
-            for change in (*(ImportAnswersSaved(each.header, each.faculty_ids) for each in new), *reversed(old)):
+            removals = [ImportAnswersSaved(each.header, each.faculty_ids, list_name=each.list_name) for each in new]
+            for change in (*removals, *reversed(old)):
                 send_directory_change(config, change, OPERATOR, "restore the kept answers")
 
 

@@ -1,6 +1,6 @@
 """The choices and facts with which a list of requests is read."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import date
 from typing import Final, NamedTuple
@@ -67,6 +67,8 @@ class TermDetails(NamedTuple):
     """The named rooms of the requests of all lists, by each section's faculty id and name."""
     stored_names: frozenset[tuple[int, str]] = frozenset()
     """`imported_sections`, with the programs of plain rows, and cross-listed sections under their own faculties."""
+    other_lists: Mapping[str, Collection[tuple[str, Hours]]] = frozendict()
+    """The names and hours of the sections and courses of the term's other lists, by the list's name."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,10 +91,12 @@ class ListOptions:
     week_numbers: What the plain numbers in a column of weeks count. By default, the column decides.
     is_own_export: Whether the file was recognized as an export of this term.
     saved_answers: The answers of earlier imports, or None without a log.
+    list_name: The name under which answers are kept. None if it is unknown, or before format level 7.
 
     `read_with_answers` sets the remaining fields:
 
     meanings, kept_meanings: The meanings of values that the user gives now, and gave in earlier imports.
+    kept_week_numbers: The `week_numbers` of an earlier import of the list.
     roles: As in `find_table`.
     earlier_tables: The `identifying_roles` of the tables with which its rows may have been booked.
     stated_fields: What the list states through meanings that it no longer has. See `ImportedRequest.stated`.
@@ -112,12 +116,14 @@ class ListOptions:
     rooms_and_instructors: Mapping[int, tuple[str, str]] | None = None
     dividing_rooms: Mapping[int, Sequence[str]] | None = None
     saved_answers: Sequence[ImportAnswersSaved] | None = None
+    list_name: str | None = None
     week_numbers: WeekNumbering | None = None
     is_own_export: bool = False
     books_all_rooms: bool = False
 
     meanings: Sequence[ValueMeaning] = ()
     kept_meanings: Sequence[ValueMeaning] = ()
+    kept_week_numbers: WeekNumbering | None = None
     roles: Mapping[str, str] = field(default_factory=dict)
     stated_fields: frozenset[str] = frozenset()
     earlier_tables: Sequence[tuple[tuple[str, str], ...]] = ()

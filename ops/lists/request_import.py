@@ -42,8 +42,9 @@ class RequestImport:
 
     `column_table` is how the preview shows the columns, and `meanings` are in force. `skipped_faculty_ids` have
     rows that a meaning skips. `answer_notes` say how kept answers are used, and `answers_to_save` changes them.
+    `answers_to_copy` only files them under the list's name, so an import that changes nothing else does not log it.
     `file_sha256` is the hash of the file's bytes, or empty for rows that came from no file.
-    `exported` and `roomless_sections` are as in `ListContext`. With `doubtful_weeks`, nothing may be released.
+    `exported` and `roomless_sections` are as in `ListContext`.
     `rows_outside_term` describes those of `skipped_rows` that have a single date outside the term.
     """
 
@@ -70,6 +71,7 @@ class RequestImport:
     skipped_faculty_ids: frozenset[int | None] = frozenset()
     answer_notes: Sequence[Diagnostic] = ()
     answers_to_save: ImportAnswersSaved | None = None
+    answers_to_copy: ImportAnswersSaved | None = None
     roles_to_keep: Mapping[str, str] = field(default_factory=dict)
     file_sha256: str = field(default="", compare=False)
     exported: frozenset[tuple[int, str]] | None = None
@@ -152,7 +154,12 @@ class RequestImport:
         return self._read_again(self.read_with_all_rooms).with_named_rooms()
 
     def _read_again(self, read: Callable[[], RequestImport]) -> RequestImport:
-        return replace(read(), answer_notes=self.answer_notes, answers_to_save=self.answers_to_save)
+        return replace(
+            read(),
+            answer_notes=self.answer_notes,
+            answers_to_save=self.answers_to_save,
+            answers_to_copy=self.answers_to_copy,
+        )
 
     def with_named_rooms(self) -> RequestImport:
         """Return the import in which the sections keep the rooms that their rows name, or prefer them if several.

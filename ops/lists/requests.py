@@ -102,8 +102,8 @@ def _read_source(
     whole_table = with_stored_names(whole_table, options, has_hours=has_hours)
     listed_table = without_skipped_rows(whole_table)
     table = without_dates_of_other_terms(listed_table, options)
-    if options.week_numbers is None and is_export(table):
-        options = replace(options, week_numbers=TERM_WEEKS)
+    if options.week_numbers is None:
+        options = replace(options, week_numbers=TERM_WEEKS if is_export(table) else options.kept_week_numbers)
     imported_programs = options.details.timed_programs if has_hours else ()
     row_parser = RequestRowParser(table, options.faculties, options.faculty_id, imported_programs)
     row_parser.notes.extend(unused_date_warnings(table))

@@ -96,6 +96,10 @@ def imported_file_in_words(event: LogEvent, translate: Translations) -> Iterator
 
 
 def _import_answers_in_words(event: LogEvent, translate: Translations) -> Iterator[str]:
+    if list_name := event.body.get("list_name"):
+        yield translate("log.import_list", name=list_name)
+    if week_numbers := event.body.get("week_numbers"):
+        yield translate("log.import_week_numbers", choice=week_numbers)
     if columns := event.body["columns"]:
         yield translate("log.import_columns", columns=columns)
     values_by_column = defaultdict[str, list[str]](list)
@@ -212,7 +216,8 @@ def _describe_import(event: LogEvent, history: RequestHistory, translate: Transl
 
 @_describes(directory.ImportAnswersSaved)
 def _describe_import_answers(event: LogEvent, history: RequestHistory, translate: Translations) -> str:
-    if not (event.body["columns"] or event.body["meanings"] or event.body.get("tables")):
+    body = event.body
+    if not (body["columns"] or body["meanings"] or body.get("week_numbers") or any(body.get("tables", ()))):
         return translate("log.what.answers_removed")
     return _describe_by_type(event, history, translate)
 

@@ -132,7 +132,7 @@ FIELDS: Final[dict[type, dict[str, Content]]] = {
     directory.CurrentTermChosen: _fields("term"),
     directory.TimeZoneChosen: _fields("zone previous"),
     directory.ImportStarted: _fields("import_id term", digest=DIGEST, file_sha256=DIGEST),
-    directory.ImportAnswersSaved: _fields("header columns titles tables", meanings=TEXT),
+    directory.ImportAnswersSaved: _fields("header columns titles tables week_numbers", meanings=TEXT, list_name=TEXT),
     # A recipient has a prefix: `owner:ana@example.edu` or `faculty:3`.
     directory.MailPositionSaved: _fields("cluster_id sender", recipient=ACCOUNT, deferred=ACCOUNT),
     directory.RolesAssigned: _fields("roles", account=ACCOUNT),

@@ -46,8 +46,24 @@ def test_teaching_weeks_skip_a_recess(writer):
     assert any("teaching weeks, which skip Recess" in note for note in result["notes"])
 
     rows = [{"faculty": 1, "program": "Law", "hours": "Tu 8-10", "weeks": "2-3"}]
-    [law] = writer.send_list(rows, "?week_numbers=teaching")["sections"]
+    [law] = writer.send_list(rows, "?week_numbers=teaching&list=rows")["sections"]
     assert "September 15 to 22" in law["dates"]
+
+
+def test_rows_around_a_recess_are_unclear_until_the_caller_chooses_once(writer):
+    writer.api.run("term", "dates", writer.term, "--pause", "2026-09-07..2026-09-11 Recess")
+    rows = [
+        {"faculty": 1, "program": "Art", "hours": "Mo 8-10", "weeks": "2-3"},
+        {"faculty": 1, "program": "Law", "hours": "Tu 8-10", "weeks": "1"},
+    ]
+    assert writer.send_list(rows[:1])["counts"] == {"UNCLEAR": 1}
+    art, law = writer.send_list(rows)["sections"]
+    assert (art["status"], law["status"], "week_numbers" in art["reason"]) == ("UNCLEAR", "ACCEPTED", True)
+
+    writer.send_list(rows, "?week_numbers=teaching")
+    rows.append({"faculty": 1, "program": "Zoo", "hours": "We 8-10", "weeks": "2-3"})
+    art, _, zoo = writer.send_list(rows)["sections"]
+    assert (art["change"], "September 16 to 23" in zoo["dates"]) == ("unchanged", True)
 
 
 def test_file_with_unread_weekdays_is_refused(writer):

@@ -132,6 +132,9 @@ class DirectoryOperations(RandomCommands):
             if self._happens(0.6):
                 tables = ((0, "program"), (1, "status")), ((1, "program"), (0, "group")), ((0, "code"),)
                 answers = answers._replace(tables=tables[len(meanings) :])
+        if self._happens(0.5):
+            week_numbers = self._choice(["", "teaching", "2031-01-06"])
+            answers = answers._replace(list_name=self._choice(["", self._text("evening")]), week_numbers=week_numbers)
         return self._command(answers)
 
     def save_mail_position(self):

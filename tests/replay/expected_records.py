@@ -8,7 +8,7 @@ from collections import Counter
 
 from projections.rooms.directory import events
 from projections.rooms.directory.grants import LINK, TOKEN, Grant
-from projections.rooms.directory.import_answers import HEADERS_PER_FACULTY_MAX
+from projections.rooms.directory.import_answers import HEADERS_PER_FACULTY_MAX, NAMED_HEADERS_PER_FACULTY_MAX
 from projections.rooms.directory.people import Person
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.term_rules import TermRules
@@ -90,16 +90,16 @@ class ExpectedDirectory:
                 raise AssertionError(f"the model lacks {record}; add it")
 
     def _save_answers(self, record, faculty_id):
-        self.import_answers.pop((record.header, faculty_id), None)
-        if record.columns or record.meanings or record.tables:
-            self.import_answers[record.header, faculty_id] = record[2:]
-        # Headers with answers and headers with only tables have separate limits.
-        keys_by_kind = {True: [], False: []}
-        for key, (columns, meanings, *_) in self.import_answers.items():
-            if key[1] == faculty_id:
-                keys_by_kind[bool(columns or meanings)].append(key)
-        for keys in keys_by_kind.values():
-            for key in keys[:-HEADERS_PER_FACULTY_MAX]:
+        self.import_answers.pop((record.header, record.list_name, faculty_id), None)
+        if record.columns or record.meanings or record.week_numbers or record.tables:
+            self.import_answers[record.header, record.list_name, faculty_id] = record[2:]
+        # Headers with answers and headers with only tables have separate limits, with and without a list's name.
+        keys_by_kind = {}
+        for key, (columns, meanings, *_, list_name, week_numbers) in self.import_answers.items():
+            if key[2] == faculty_id:
+                keys_by_kind.setdefault((bool(columns or meanings or week_numbers), list_name is None), []).append(key)
+        for (_, is_unnamed), keys in keys_by_kind.items():
+            for key in keys[: -(HEADERS_PER_FACULTY_MAX if is_unnamed else NAMED_HEADERS_PER_FACULTY_MAX)]:
                 del self.import_answers[key]
 
     def _revoke(self, grant_ids, reason):
@@ -130,7 +130,7 @@ class ExpectedDirectory:
     def assert_matches(self, directory):
         actual, expected = dict(vars(directory)), dict(vars(self))
         actual["import_answers"] = {
-            (record.header, faculty_id): record[2:]
+            (record.header, record.list_name, faculty_id): record[2:]
             for record in directory.import_answers
             for faculty_id in record.faculty_ids
         }

@@ -21,6 +21,7 @@ from projections.rooms.queries.placements import PlacementQuery
 from tests.replay.copies import Copy, assert_agree
 from tests.replay.instructor_history import FORMER, INSTRUCTOR
 from tests.replay.kept_logs import LOGS_DIR, open_stored_log, projections
+from tests.replay.named_answers_history import NAMED_ANSWERS
 from tests.replay.sixth_level_history import FILE_IMPORT
 from tests.replay.table_history import ROOM_ANSWERS, SECTION_ANSWERS, UNUSED_ANSWERS
 from tests.replay.third_level_history import IMPORTED, OPERATOR, requirements_with_meanings
@@ -86,6 +87,13 @@ def test_stored_snapshots_of_level_6_have_the_hash_of_an_imported_file() -> None
     newest_start = next(iter(history.event_seqs(types=["ImportStarted"])))
     assert history.directory.format_level == 6
     assert dict(history.event_summary(newest_start).body) == FILE_IMPORT._asdict()
+
+
+def test_stored_snapshots_of_level_7_have_answers_under_the_names_of_lists() -> None:
+    directory = restored_history("rooms-list-answers").directory
+    assert directory.format_level == 7
+    assert directory.import_answers[:3] == list(reversed(NAMED_ANSWERS))
+    assert SECTION_ANSWERS in directory.import_answers
 
 
 def test_stored_spread_exam_has_more_rooms_than_it_was_granted() -> None:

@@ -56,7 +56,9 @@ def test_user_chooses_what_doubtful_weeks_count(preview, check_look):
 
 def test_preview_says_how_weeks_were_counted_and_offers_teaching_weeks(preview, check_look):
     page, _ = preview("Course,Section,Hours,Weeks\nArt,A,Mo 8-10,7-12\n", has_recess=True)
-    assert "incluyendo Descanso" in page.text("#warnings")
+    assert "pueden contar u omitir Descanso" in page.text("#warnings")
+    assert (page.count("#unclear"), page.count("#new")) == (1, 0)
+    assert page.text("#semanas option[selected]") == "Elija…"
 
     page.select("#semanas", "semanas lectivas")
     page.click("Leer las semanas otra vez")

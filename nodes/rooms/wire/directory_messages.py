@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Mapping
+from datetime import date
 from typing import Any, Final
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
@@ -101,8 +102,17 @@ def _check_answers(answers: events.ImportAnswersSaved, _fields: Mapping[str, Any
         raise FieldError("valores", f"must have at most {ANSWERS_BYTES_MAX} bytes, together with columnas and titulos")
     if answers.lists_exams and not answers.titles:
         raise FieldError("examenes", "needs titulos")
+    if answers.week_numbers and answers.list_name is None:
+        raise FieldError("semanas", "needs lista")
     if any(index >= len(answers.titles) for table in answers.tables for index, _ in table):
         raise FieldError("tablas", "must refer to titulos")
+
+
+def _is_week_numbering(value: Any) -> bool:
+    try:
+        return value in ("", "term", "teaching", "calendar") or str(date.fromisoformat(value)) == value
+    except TypeError, ValueError:
+        return False
 
 
 def _is_time_zone(value: Any) -> bool:
@@ -118,6 +128,7 @@ _FACULTY_IDS: Final = FieldType(list_reader(ID.read, "id", 1, Quotas().faculties
 _COLUMNS: Final = validated_type(
     "text", "must be printable text", lambda value: type(value) is str and value.isprintable()
 )
+_WEEK_NUMBERS: Final = validated_type("weeks", "must be term, teaching, calendar or a date", _is_week_numbering)
 _TABLES: Final = FieldType(
     list_reader(list_reader(_read_column_role, "column", 0, TITLES_MAX), "table", 0, TABLES_MAX),
     lambda tables: [list(map(list, table)) for table in tables],
@@ -200,6 +211,8 @@ _CHANGES: Final = (
         Field("titulos", "titles", FieldType(list_reader(TEXT.read, "title", 0, TITLES_MAX), list), ()),
         Field("examenes", "lists_exams", BOOL, False),
         Field("tablas", "tables", _TABLES, ()),
+        Field("lista", "list_name", TEXT, None),
+        Field("semanas", "week_numbers", _WEEK_NUMBERS, ""),
         rule=_check_answers,
     ),
     declare_message(

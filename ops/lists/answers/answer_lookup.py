@@ -75,14 +75,14 @@ def find_kept_answers(
     source: DecodedFile,
     options: ListOptions,
     header: ListHeader,
-    saved: Sequence[ImportAnswersSaved],
+    ranked: Sequence[ImportAnswersSaved],
     given_roles: Mapping[str, str],
 ) -> tuple[list[KeptAnswers], dict[int, DetectedTable]]:
-    """Return the answers of the most similar list of each faculty in the file, and the rows of those faculties."""
+    """Return the first of the `ranked` answers for each faculty in the file, and the rows of those faculties."""
     found = []
     tables = dict[int, DetectedTable]()
     served = set[int]()
-    for record in sorted(filter(header.similarity, saved), key=header.similarity, reverse=True):
+    for record in ranked:
         if served.issuperset(record.faculty_ids):
             continue
         kept = header.translate(record._replace(faculty_ids=tuple(sorted(set(record.faculty_ids) - served))))

@@ -27,7 +27,16 @@ from ops.lists.answers.kept_tables import (
     suggest_roles,
     with_kept_table,
 )
+from ops.lists.answers.kept_week_numbers import agreed_numbering, describe_kept_choices, has_weeks, kept_choices
 from ops.lists.answers.list_header import KeptAnswers, ListHeader
+from ops.lists.answers.list_sources import (
+    PreferredLists,
+    count_sections_of_list,
+    lists_with_similar_hours,
+    own_sources,
+    rank_records,
+    without_copied_records,
+)
 from ops.lists.answers.meanings import (
     NOTHING,
     OTHER_VALUES,
@@ -38,7 +47,7 @@ from ops.lists.answers.meanings import (
 )
 from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.files.tables import DecodedFile
-from ops.lists.list_options import ListOptions
+from ops.lists.list_options import ANY_FACULTY, ListOptions
 from ops.lists.request_import import RequestImport
 from ops.lists.request_rows import (
     CODE,
@@ -82,25 +91,26 @@ def read_with_answers(
     """Call `read` with the given and the kept answers."""
     if options.saved_answers is None and not any(answers):
         return _with_name_note(read(options))
-    known, options = _collect_answers(source, options, answers)
-    table_options, table_notes = _choose_table(source, options, known)
-    reading = _read_with_table(read, options, table_options, table_notes, known)
+    known, options, reading = _find_reading(source, options, answers, read)
     notes = _describe_answers(reading, options, known)
     if options.saved_answers is None:
         notes.insert(0, Diagnostic("answers_not_kept"))
-    change = None
+    change = copy = None
     if options.saved_answers is not None and reading.result.requests:
         change = _decide_what_to_keep(source, options, known, reading)
-    if change is not None and (any(answers) or not change.tables):
+        borrows_answers = options.list_name is not None and bool(known.list_names - {options.list_name})
+        if change is None and borrows_answers and not reading.disputed_keys:
+            copy = _decide_what_to_keep(source, options, known, reading, is_copy=True)
+    if change is not None and (_has_new_answers(options, known, reading) or not any(change.tables)):
         notes.append(Diagnostic("saves_answers" if has_answers(change) else "drops_answers"))
-    return replace(reading.result, answer_notes=notes, answers_to_save=change)
+    return replace(reading.result, answer_notes=notes, answers_to_save=change, answers_to_copy=copy)
 
 
 class _KnownAnswers(NamedTuple):
     """The user's `answers`, and those `found` for the list among the log's `records`.
 
     `earlier` merges the latter, and `kept` is the same unless the user forgets them. `waiting` has the meanings of
-    columns that have left the list.
+    columns that have left the list. `week_choices` are the numberings of weeks that its faculties have kept.
     """
 
     header: ListHeader
@@ -113,10 +123,23 @@ class _KnownAnswers(NamedTuple):
     kept: KeptAnswers
     disputed_keys: Sequence[str]
     waiting: Collection[ValueMeaning]
+    week_choices: set[str]
 
     @property
     def lacks_table(self) -> bool:
         return not self.found or any(not answers_of(self.found, faculty_id).table for faculty_id in self.faculty_ids)
+
+    @property
+    def list_names(self) -> set[str | None]:
+        return {each.record.list_name for each in self.found}
+
+    @property
+    def similar_records(self) -> list[ImportAnswersSaved]:
+        """The records of the list's faculties that match its titles, whether or not they were chosen."""
+        records = [record for record in self.records if self.header.similarity(record)]
+        if ANY_FACULTY in self.faculty_ids:
+            return records
+        return [record for record in records if not self.faculty_ids.isdisjoint(record.faculty_ids)]
 
     def has_chosen_role(self, key: str) -> bool:
         """Return whether a user chose a column's role in an earlier import, alone or with `--columns`."""
@@ -136,16 +159,84 @@ class _Reading(NamedTuple):
     is_other_list: bool
 
 
+class _Attempt(NamedTuple):
+    known: _KnownAnswers
+    options: ListOptions
+    reading: _Reading
+
+
+def _find_reading(
+    source: DecodedFile, options: ListOptions, answers: Answers, read: Callable[[ListOptions], RequestImport]
+) -> _Attempt:
+    """Read a list with its own answers, unless the term's bookings show that other answers made them."""
+    header = ListHeader(source, options.sheets)
+    records = [record for record in options.saved_answers or () if ROOM_LISTS not in record.faculty_ids]
+    records = without_copied_records(records, options.list_name)
+
+    def read_with(preferred: PreferredLists) -> _Attempt:
+        known, list_options = _collect_answers(source, options, answers, header, records, preferred)
+        table_options, notes = _choose_table(source, list_options, known)
+        is_renamed = preferred[0] != options.list_name
+        reading = _read_with_table(read, list_options, table_options, notes, known, is_renamed=is_renamed)
+        return _Attempt(known, list_options, reading)
+
+    first = read_with(own_sources(options))
+    if options.list_name is None or not has_bookings(first.reading.result, options.details):
+        has_named_answers = any(record.list_name is not None for record in first.known.similar_records)
+        return _read_as_other_list(first, read_with) if has_named_answers else first
+    return first if options.list_name else _read_as_other_file(first, read_with)
+
+
+def _read_as_other_list(first: _Attempt, read_with: Callable[[PreferredLists], _Attempt]) -> _Attempt:
+    """Read a list with the answers of the list whose bookings most of its rows have, if there is one.
+
+    A list that changes its name must give its rows the names that their bookings have.
+    """
+    options = first.options
+    best = first
+    best_count = len(first.reading.result.requests) // 2
+    for name in lists_with_similar_hours(first.reading.result, options):
+        with suppress(InvalidImportFile):
+            is_read = options.list_name is None and first.known.list_names == {name}
+            other = first if is_read else read_with((name, None))
+            # An exam in a class's last meeting has that class's hours, but the class has no answers for exams.
+            if name not in other.known.list_names and first.known.list_names == {options.list_name}:
+                continue
+            count = count_sections_of_list(other.reading.result, options, name)
+            if count > best_count:
+                best = other
+                best_count = count
+    return best
+
+
+def _read_as_other_file(first: _Attempt, read_with: Callable[[PreferredLists], _Attempt]) -> _Attempt:
+    """Read an unnamed list with answers from before format level 7, if they fit its titles better, and its bookings.
+
+    A faculty could then send several files without names, each with its own answers.
+    """
+    known = first.known
+    similarity = max((known.header.similarity(each.record) for each in known.found), default=1)
+    if any(each.list_name is None and known.header.similarity(each) > similarity for each in known.similar_records):
+        with suppress(InvalidImportFile):
+            other = read_with((None,))
+            details = first.options.details
+            if count_booked(other.reading.result, details) >= max(count_booked(first.reading.result, details), 1):
+                return other
+    return first
+
+
 def _collect_answers(
     source: DecodedFile,
     options: ListOptions,
     answers: Answers,
+    header: ListHeader,
+    records: Sequence[ImportAnswersSaved],
+    preferred: PreferredLists,
 ) -> tuple[_KnownAnswers, ListOptions]:
-    """Return the answers about a list, and the options with their meanings."""
-    header = ListHeader(source, options.sheets)
+    """Return the answers about a list, and the options with their meanings and numbering of weeks."""
     given_roles = {value_key(name): role for name, role in answers.roles}
-    records = [record for record in options.saved_answers or () if ROOM_LISTS not in record.faculty_ids]
-    found, tables = find_kept_answers(source, options, header, records, given_roles)
+    found, tables = find_kept_answers(source, options, header, rank_records(records, header, preferred), given_roles)
+    week_choices = set() if answers.forgets else kept_choices((each.record for each in found), preferred[0])
     earlier, disputed_keys = merge_answers(found, tables, header)
     kept = KeptAnswers() if answers.forgets else earlier
     missing_keys = kept.roles.keys() - header.keys
@@ -163,9 +254,12 @@ def _collect_answers(
 
     present = [meaning for meaning in kept.meanings if value_key(meaning.column) not in missing_keys]
     stated_fields = _fields_of_withdrawn_meanings(earlier, answers, header)
-    options = replace(options, meanings=given, kept_meanings=present, stated_fields=stated_fields)
+    numbering = agreed_numbering(week_choices)
+    options = replace(
+        options, meanings=given, kept_meanings=present, stated_fields=stated_fields, kept_week_numbers=numbering
+    )
     known = _KnownAnswers(
-        header, answers, given_roles, records, found, set(tables), earlier, kept, disputed_keys, waiting
+        header, answers, given_roles, records, found, set(tables), earlier, kept, disputed_keys, waiting, week_choices
     )
     return known, options
 
@@ -196,15 +290,20 @@ def _read_with_table(
     options_to_read: ListOptions,
     notes: list[Diagnostic],
     known: _KnownAnswers,
+    *,
+    is_renamed: bool,
 ) -> _Reading:
-    """Read a list with the chosen table or, if that proves to be another list's, by its titles."""
+    """Read a list with the chosen table or, if that proves to be another list's, by its titles.
+
+    A list that `is_renamed` has its bookings under another name.
+    """
     kept = known.kept
     given_roles = known.given_roles
     disputed_keys = known.disputed_keys
     result = read(options_to_read)
     is_other_list = not known.found
     # A guessed table protects the bookings that it made, so it must not stop a list that has none.
-    is_new_list = bool(known.earlier.table) and not has_bookings(result, options.details)
+    is_new_list = bool(known.earlier.table) and not (is_renamed or has_bookings(result, options.details))
     if is_new_list:
         disputed_keys = [key for key in disputed_keys if known.has_chosen_role(key)]
     if unused := [note.values[0] for note in notes if note.code == "unused_column"]:
@@ -257,6 +356,8 @@ def _describe_answers(reading: _Reading, options: ListOptions, known: _KnownAnsw
     overrides_titles = ADDED in kept.table.values() or kept.columns or any(kept.roles.values())
     if overrides_titles and not options.columns:
         notes.append(Diagnostic("kept_columns"))
+    if options.week_numbers is None and has_weeks(result):
+        notes += describe_kept_choices(known.week_choices)
     disputed_names = [header.name_of(key) for key in reading.disputed_keys if key not in given_roles]
     if disputed_names and not (options.columns or answers.forgets):
         notes.append(Diagnostic("other_columns", (", ".join(disputed_names),)))
@@ -266,13 +367,28 @@ def _describe_answers(reading: _Reading, options: ListOptions, known: _KnownAnsw
     return notes
 
 
+def _week_numbers_to_keep(options: ListOptions, reading: _Reading) -> str:
+    given = options.week_numbers if has_weeks(reading.result) else None
+    return "" if options.list_name is None else str(given or options.kept_week_numbers or "")
+
+
+def _has_new_answers(options: ListOptions, known: _KnownAnswers, reading: _Reading) -> bool:
+    return any(known.answers) or _week_numbers_to_keep(options, reading) not in ("", str(options.kept_week_numbers))
+
+
 def _decide_what_to_keep(
     source: DecodedFile,
     options: ListOptions,
     known: _KnownAnswers,
     reading: _Reading,
+    *,
+    is_copy: bool = False,
 ) -> ImportAnswersSaved | None:
-    """Return the record that the import must log, or None if the kept answers stay as they are."""
+    """Return the record that the import must log, or None if the kept answers stay as they are.
+
+    With `is_copy`, unchanged answers are filed under the list's name.
+    """
+    has_new_answers = _has_new_answers(options, known, reading)
     header, answers, found, earlier = known.header, known.answers, known.found, known.earlier
     result, kept = reading.result, reading.kept
     keeps_titles = header.has_titles and any(column.title for column in result.columns)
@@ -295,18 +411,23 @@ def _decide_what_to_keep(
                 record = record._replace(header=sha256(record.header.encode()).hexdigest()[:32])
         has_new_roles = kept.table.items() - earlier.table.items() or {*kept.earlier_tables} - {*earlier.earlier_tables}
         needs_saving = bool(has_new_roles or lost_keys or known.lacks_table) and not reading.disputed_keys
-    if not (any(answers) or needs_saving):
+    if not (has_new_answers or needs_saving or is_copy):
         return None
-    if not any(answers) and any(each.meanings for each in found):
+    if not has_new_answers and any(each.meanings for each in found):
         # One faculty's meanings are not confirmed for the others, so only one record gets the table.
-        own = min(found, key=lambda each: (each.table == kept.table, bool(each.table)))
+        borrowed = [each for each in found if each.record.list_name != options.list_name]
+        own = min(borrowed or found, key=lambda each: (each.table == kept.table, bool(each.table)))
         digest = own.record.header if record.header == found[0].record.header else record.header
         record = ImportAnswersSaved(digest, tuple(sorted(known.faculty_ids.intersection(own.record.faculty_ids))))
         kept = kept._replace(meanings=own.meanings)
     kept = kept._replace(record=record)
     change = _record_to_save(source, reading.options, header if keeps_titles else None, kept, answers, result)
+    change = change._replace(list_name=options.list_name, week_numbers=_week_numbers_to_keep(options, reading))
+    if found and options.list_name is not None and not (has_answers(change) or change.tables):
+        # Without any record of its own, the list would take the dropped answers from a similar list again.
+        change = change._replace(tables=((),))
     if not are_within_limits(change):
-        if not any(answers):  # a list that could be imported without a table still can
+        if not has_new_answers:  # a list that could be imported without a table still can
             return None
         raise InvalidImportFile(Diagnostic("many_meanings", (str(MEANINGS_MAX), str(ANSWERS_BYTES_MAX // 1_000))))
     is_unchanged = any(change == each.record for each in found)

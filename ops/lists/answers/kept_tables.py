@@ -107,7 +107,13 @@ def with_kept_table(
 
 
 def count_booked(result: RequestImport, details: TermDetails) -> int:
-    return sum((request.faculty_id, request.names[0]) in details.imported_sections for request in result.requests)
+    """Count the rows that have the name of a booking: the list's own if their faculty has any, or else any list's."""
+    own_faculties = {faculty_id for faculty_id, _ in details.listed_bookings}
+    count = 0
+    for request in result.requests:
+        sections = details.listed_bookings if request.faculty_id in own_faculties else details.imported_sections
+        count += (request.faculty_id, request.names[0]) in sections
+    return count
 
 
 def has_bookings(result: RequestImport, details: TermDetails) -> bool:

@@ -13,7 +13,7 @@ WARNINGS: Final = frozenset((
     "nameless_meeting", "bad_account", "many_accounts", "week_counts", "unused_labs",
     "outside_domain", "unused_column", "kept_skip", "su_is_sunday", "compact_start", "doubtful_weeks",
     "unused_calendar_weeks", "one_day_range", "unread_days", "unread_dates", "split_calendar_weeks",
-    "other_term_dates", "recess_counted_by_default", "room_not_booked",
+    "other_term_dates", "weeks_around_recess", "room_not_booked",
 ))  # fmt: skip
 """The notes that are shown above a preview, because they often mean that the file was not read as intended."""
 
@@ -24,9 +24,19 @@ UNUSED_COLUMN_WARNINGS: Final = frozenset((
 """The warnings whose first value names unused columns."""
 
 UNUSABLE_ANSWERS: Final = frozenset(
-    ("missing_skip_column", "missing_key_column", "other_columns", "lost_times", "merged_sections")
+    (
+        "missing_skip_column",
+        "missing_key_column",
+        "other_columns",
+        "other_week_numbers",
+        "lost_times",
+        "merged_sections",
+    )
 )
 """The notes that stop an unattended import."""
+
+KEPT_ANSWERS: Final = frozenset(("kept_meanings", "kept_columns", "kept_week_numbers"))
+"""The notes that say that a list was read with answers that the user may drop."""
 
 WEEK_COUNTINGS: Final = frozenset(("recess_counted", "recess_skipped"))
 """The notes that say how numbered weeks were counted, if the user or the list chose that."""

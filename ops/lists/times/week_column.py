@@ -77,6 +77,10 @@ def _holds_calendar_weeks(table: DetectedTable, index: int) -> bool:
     return all(names_calendar_weeks(cell) and find_week_numbers(cell) for cell in table.distinct_cells(index))
 
 
+def _numbers_in(weeks: Weeks) -> set[int]:
+    return {number for first, last in week_ranges(weeks) for number in range(first, last + 1)}
+
+
 class WeekColumn:
     """A table's column of weeks. `calendar` numbers the term's weeks, and is None if its first day is unknown."""
 
@@ -101,10 +105,37 @@ class WeekColumn:
 
     def is_doubtful(self, row: Row) -> bool:
         """Return whether a row has plain numbers that may not be weeks of the term."""
-        return self.doubt is not None and self._plain_numbers(self.cell(row)) is not None
+        if self._misfit is not None:
+            return self._plain_numbers(self.cell(row)) is not None
+        return self.cell(row) in self._cells_around_recess
 
     @cached_property
     def doubt(self) -> Diagnostic | None:
+        """Why some plain numbers have more than one reading, unless it is known what they count."""
+        if self._misfit is not None or not self._cells_around_recess:
+            return self._misfit
+        assert self._index is not None and self._term is not None
+        return Diagnostic("weeks_around_recess", (self._table.title(self._index), ", ".join(recess_names(self._term))))
+
+    @cached_property
+    def _cells_around_recess(self) -> set[str]:
+        """The cells whose plain numbers give other meetings if they count teaching weeks."""
+        if self._index is None or self._numbering is not None or self._term is None or not self._recess_weeks:
+            return set()
+        class_weeks = set(range(1, self._term.week_count + 1)).difference(self._recess_weeks)
+        cells = set()
+        for cell in set(column_cells(self._table.rows, self._index)):
+            parsed = self._plain_numbers(cell)
+            numbers = set() if parsed is None else _numbers_in(parsed.numbers)
+            # A row meets during a recess only if it has no other weeks.
+            as_term_weeks = numbers & class_weeks or numbers.intersection(self._recess_weeks)
+            as_teaching_weeks = {to_term_week(number, self._recess_weeks) for number in numbers} & class_weeks
+            if as_term_weeks != as_teaching_weeks:
+                cells.add(cell)
+        return cells
+
+    @cached_property
+    def _misfit(self) -> Diagnostic | None:
         """Why the plain numbers do not look like weeks of the term, unless it is known what they count."""
         if self._index is None or self._numbering is not None:
             return None
@@ -131,7 +162,7 @@ class WeekColumn:
         values = self._table.title(self._index), ", ".join(recess_names(self._term))
         has_plain_numbers = any(map(self._plain_numbers, cells))
         if has_plain_numbers and self._numbering is None:
-            return Diagnostic("recess_counted_by_default", values)
+            return None  # either counting gives the same meetings
         if has_plain_numbers and self._numbering == TEACHING_WEEKS:
             return Diagnostic("recess_skipped", values)
         return Diagnostic("recess_counted", values)
@@ -156,7 +187,7 @@ class WeekColumn:
         parsed = parse_week_numbers(cell)
         numbering = CALENDAR_WEEKS if parsed.is_calendar else self._numbering or TERM_WEEKS
         if parsed.needs_calendar and numbering != CALENDAR_WEEKS:
-            if self.doubt is not None:
+            if self._misfit is not None:
                 raise TimeParseError("unclear_week_numbers")
             raise TimeParseError("needs_calendar_weeks", cell)
         if numbering == TERM_WEEKS:
@@ -166,7 +197,7 @@ class WeekColumn:
         calendar = self.calendar
         if calendar is None:
             raise TimeParseError("weeks_need_first_day", cell)
-        numbers = {number for first, last in week_ranges(parsed.numbers) for number in range(first, last + 1)}
+        numbers = _numbers_in(parsed.numbers)
         if isinstance(numbering, date):
             weeks = [calendar.week_of(numbering) + number - 1 for number in numbers]
         elif numbering == TEACHING_WEEKS:

@@ -93,10 +93,11 @@ class PreviewingRewriter(LogRewriter):
             yield from (("{}:{}={}".format(*answer), "(dropped)") for answer in {*old.meanings} - {*new.meanings})
         new_texts = personal_texts_in(new_part)
         for place, text in set(personal_texts_in(part)).difference(new_texts):
+            is_meaning = place.record is ImportAnswersSaved and place.name == "meanings"
             if place.data_class is ACCOUNT and place.record is not MailPositionSaved:
                 self._preview.unknown_accounts.discard(text.lower())
                 yield text, "(a pseudonym)"
-            elif place.data_class not in (ACCOUNT, DIGEST) and place.record not in (ImportAnswersSaved, ErasureOrdered):
+            elif place.data_class not in (ACCOUNT, DIGEST) and place.record is not ErasureOrdered and not is_meaning:
                 yield text, dict(new_texts)[place]
 
     def _record_other_names(self, booking: Booking) -> None:

@@ -114,10 +114,9 @@ class ListImport:
         return self.preview
 
     def _leave_out_doubtful_rows(self) -> None:
-        self.options = self.options._replace(releases_missing=False)
-        self._releasable_ids = frozenset()
         requests = self.parsed_file.requests
-        trial = self._compute_preview(self.options._replace(in_order=True, move=False, again=False), None)
+        trial_options = self.options._replace(in_order=True, move=False, again=False, releases_missing=False)
+        trial = self._compute_preview(trial_options, None)
         changed = [request for request, row in zip(requests, trial.rows, strict=False) if not row.is_unchanged]
         self.parsed_file = self.parsed_file.without_doubtful_sections(changed)
         new_indexes = {request.transaction_id: index for index, request in enumerate(self.parsed_file.requests)}
@@ -193,16 +192,20 @@ class ListImport:
 
     def prepare_submission(self, sender: Sender, *, pauses_on_mismatch: bool = True) -> BulkSubmission:
         """Return the submission for `send`. Call `require_permission` first, unless the actor holds the keys."""
+        preview = self.require_preview()
+        answers = self.parsed_file.answers_to_save
+        if answers is None and (preview.rows_to_send or preview.changed_faculties):
+            answers = self.parsed_file.answers_to_copy
         self.submission = BulkSubmission(
             # A retry is recognized by the digest of these. The preview's requests change once their rows are booked.
             self.parsed_file.requests,
             self.term,
             sender,
-            self.require_preview(),
+            preview,
             pauses_on_mismatch=pauses_on_mismatch,
             operator=operator_of(self.actor),
             progress=self.show_sending,
-            answers=self.parsed_file.answers_to_save,
+            answers=answers,
             file_sha256=self.parsed_file.file_sha256,
             is_own_export=self.parsed_file.exported is not None,
         )

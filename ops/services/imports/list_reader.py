@@ -19,6 +19,7 @@ from ops.services.imports.log_access import ImportLog
 from ops.services.imports.own_export import OwnExport, find_own_export, read_export_rows
 from ops.services.imports.term_for_import import term_details
 from projections.rooms.directory.events import ImportAnswersSaved
+from projections.rooms.directory.format_levels import SEVENTH_LEVEL
 from projections.rooms.history.store import RequestHistory
 
 
@@ -35,12 +36,16 @@ class ReadOptions(NamedTuple):
 
 
 class ListReader(NamedTuple):
-    """The reader of a term's lists. If `saved_answers` is None, it neither uses nor keeps answers."""
+    """The reader of a term's lists. If `saved_answers` is None, it neither uses nor keeps answers.
+
+    `answers_name` is the `list_name` of `ListOptions`.
+    """
 
     term: str
     details: TermDetails
     saved_answers: Sequence[ImportAnswersSaved] | None
     list_name: str = ""
+    answers_name: str | None = None
     log: ImportLog | None = None
 
     @staticmethod
@@ -49,7 +54,8 @@ class ListReader(NamedTuple):
     ) -> ListReader:
         """Return the reader of a term. `config` is needed unless the history has the term."""
         details = term_details(history, config, term, list_name)
-        return ListReader(term, details, history.directory.import_answers, list_name or "")
+        answers_name = list_name if history.directory.format_level >= SEVENTH_LEVEL else None
+        return ListReader(term, details, history.directory.import_answers, list_name or "", answers_name)
 
     def with_log(self, log: ImportLog) -> ListReader:
         """Return a reader that recognizes the term's own exports. Other files cause no query."""
@@ -73,6 +79,7 @@ class ListReader(NamedTuple):
             faculties,
             details=self.details,
             saved_answers=self.saved_answers,
+            list_name=self.answers_name,
             cross_listing=cross_listing,
             by_room=by_room,
             is_own_export=export is not None,

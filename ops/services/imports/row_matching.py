@@ -14,7 +14,6 @@ from ops.services.imports.recorded_state import RecordedState
 from ops.services.imports.term_for_import import read_import_history
 from ops.services.listings import viewed_day
 from projections.rooms.domain.dated_times import RoomPlacement
-from projections.rooms.domain.meeting_times import Weeks
 from projections.rooms.domain.name_matching import name_key
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import NEVER, Times
@@ -132,19 +131,6 @@ class TermRequests:
                 taken.add(match.booking.key)
             matches.append(match)
         return matches
-
-    def imported_weeks(self, row: ImportedRequest) -> Collection[Weeks]:
-        """Return the weeks that imports gave to a row's section at its hours."""
-        return self._weeks_by_section.get((name_key(row.names[0]), row.requirements.hours), ())
-
-    @cached_property
-    def _weeks_by_section(self) -> dict[Hashable, set[Weeks]]:
-        weeks = defaultdict[Hashable, set[Weeks]](set)
-        for booking in self._bookings.values():
-            if booking.origin is not None and booking.origin.times.weeks:
-                for name in (booking.origin.name or booking.registered_names[0], *booking.requirements.also):
-                    weeks[name_key(name), booking.origin.times.hours].add(booking.origin.times.weeks)
-        return weeks
 
     def section_of(self, match: BookedRow) -> PlacedSection | None:
         """Return the meetings and rooms of a row, or None if its request is not confirmed or they were cancelled."""

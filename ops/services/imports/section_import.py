@@ -1,7 +1,7 @@
 """Import a file or a list of rows without asking anyone, like `aulario import --yes`."""
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from decimal import Decimal
 from functools import partial
 from typing import NamedTuple
@@ -11,6 +11,7 @@ from nodes.rooms import principals
 from nodes.rooms.clients.sender import Sender
 from nodes.rooms.wire.messages import Receipt
 from ops.errors import UNREACHABLE
+from ops.lists.answers.kept_week_numbers import agreed_numbering, answers_of_rows, kept_choices_of_rows
 from ops.lists.courses.named_rooms import RoomFinder
 from ops.lists.faculty_lookup import FacultyResolver
 from ops.lists.files.diagnostics import InvalidImportFile
@@ -29,7 +30,14 @@ from ops.services.imports.log_access import ImportLog
 from ops.services.imports.permissions import requestable_faculties, require_permission
 from ops.services.imports.release_limit import parse_release_limit
 from ops.services.imports.room_division import read_booked_sections
-from ops.services.imports.section_list_parser import ParsedList, Section, cell_text, named_room_ids, parse_section_list
+from ops.services.imports.section_list_parser import (
+    ParsedList,
+    Section,
+    cell_text,
+    named_room_ids,
+    parse_section_list,
+    without_left_out_rows,
+)
 from ops.services.imports.section_results import ImportResult, build_import_result
 from ops.services.imports.status_recording import ImportRecorder
 from ops.services.imports.term_for_import import stored_receipts
@@ -75,11 +83,8 @@ def check_sections(
         require_faculty(config, sections.faculty)
     if not requestable_faculties(config, actor):
         raise Forbidden(f"{actor.name} does not act for the programs of any faculty (program:F/*)")
-    resolver = FacultyResolver(config.faculty_names())
     term = sections.term
-    faculties = {row.faculty for row in sections.rows}
-    numbers = (resolver.find_id(cell_text(faculty)) for faculty in faculties)
-    faculty_ids = {faculty_id for faculty_id in numbers if faculty_id is not None}
+    faculty_ids = _faculties_of_rows(config, sections.rows)
     for faculty_id in sorted(faculty_ids):
         actor.require_role(principals.program(faculty_id))
     if term in history.terms and history.terms[term].closed_seq is not None:
@@ -122,15 +127,7 @@ def _plan_and_send(
     if is_file:
         parsed_list = ParsedList(_read_file(reader.with_log(log), config, get_actor(), sections), {}, {})
     else:
-        read_bookings = partial(log.query_in_child, partial(read_booked_sections, term=sections.term))
-        parsed_list = parse_section_list(
-            sections.rows,
-            sections.term,
-            config.faculty_names(),
-            reader.details,
-            read_bookings,
-            _parse_week_numbers(sections),
-        )
+        parsed_list = _read_rows(log, reader, config, sections)
     # A file has the command's defaults. Rows also retry denials, and override changes that were made by hand.
     options = ImportOptions(
         again=not is_file,
@@ -157,8 +154,8 @@ def _plan_and_send(
     )
     recorder.follow(job)
     preview = job.plan()
+    parsed_list = without_left_out_rows(parsed_list, job.parsed_file)
     if is_file:
-        parsed_list = parsed_list._replace(parsed_file=job.parsed_file)
         _require_usable_file(job.parsed_file)
     if job.whole_week_error:
         raise invalid_argument("file", job.whole_week_error)
@@ -213,6 +210,31 @@ def _with_room_notes(
             )
             notes[index] = [*notes.get(index, ()), note]
     return parsed_list._replace(notes=notes)
+
+
+def _read_rows(log: ImportLog, reader: ListReader, config: ClusterConfig, sections: SectionsToImport) -> ParsedList:
+    """Read JSON rows with the given or the kept numbering of weeks. Raises InvalidInput."""
+    faculty_ids = _faculties_of_rows(config, sections.rows)
+    choices = kept_choices_of_rows(reader.saved_answers or (), reader.answers_name, faculty_ids)
+    has_weeks = any(row.weeks for row in sections.rows)
+    given = _parse_week_numbers(sections)
+    if has_weeks and given is None and len(choices) > 1:
+        raise invalid_argument("week_numbers", "the list's faculties have kept different choices; give one")
+    numbering = given or agreed_numbering(choices)
+    read_bookings = partial(log.query_in_child, partial(read_booked_sections, term=sections.term))
+    parsed_list = parse_section_list(
+        sections.rows, sections.term, config.faculty_names(), reader.details, read_bookings, numbering
+    )
+    if has_weeks and given and reader.answers_name is not None and parsed_list.parsed_file.requests:
+        record = answers_of_rows(reader.answers_name, faculty_ids, given)
+        return parsed_list._replace(parsed_file=replace(parsed_list.parsed_file, answers_to_save=record))
+    return parsed_list
+
+
+def _faculties_of_rows(config: ClusterConfig, rows: Sequence[Section]) -> set[int]:
+    resolver = FacultyResolver(config.faculty_names())
+    numbers = (resolver.find_id(cell_text(faculty)) for faculty in {row.faculty for row in rows})
+    return {faculty_id for faculty_id in numbers if faculty_id is not None}
 
 
 def _read_file(reader: ListReader, config: ClusterConfig, actor: Actor, sections: SectionsToImport) -> RequestImport:

@@ -28,7 +28,7 @@ from ops.lists.request_rows import CROSS_LISTING, DATES, INSTRUCTOR
 from ops.lists.requests import read_list
 from ops.lists.stored_names import drop_characters, find_added_characters
 from ops.lists.tables.cells import is_placeholder
-from ops.lists.times.week_numbering import TERM_WEEKS, WeekNumbering
+from ops.lists.times.week_numbering import WeekNumbering
 from ops.services.bookings.times import parse_dated_spans
 from ops.services.imports.room_division import BookedSections, RoomsByLine, RowPlace, find_room_division, should_divide
 from ops.services.json_types import INTEGER_MAX, Input
@@ -122,6 +122,17 @@ def cell_text(value: object) -> str:
     return "" if value is None or value is UNSET else without_invisible(str(value))
 
 
+def without_left_out_rows(parsed_list: ParsedList, parsed_file: RequestImport) -> ParsedList:
+    """Return the list with `parsed_file`, which may lack the requests whose weeks are doubtful."""
+    indexes = {request.transaction_id: index for index, request in enumerate(parsed_file.requests)}
+    index_by_row = {}
+    for row, index in parsed_list.request_index_by_row.items():
+        transaction_id = parsed_list.parsed_file.requests[index].transaction_id
+        if transaction_id in indexes:
+            index_by_row[row] = indexes[transaction_id]
+    return parsed_list._replace(parsed_file=parsed_file, request_index_by_row=index_by_row)
+
+
 def parse_section_list(
     rows: Sequence[Section],
     term: str,
@@ -135,7 +146,7 @@ def parse_section_list(
     `read_bookings` is called only if the rows of a request name different rooms.
     """
     rows = _with_stored_names(rows, faculties, details)
-    options = ListOptions(term, faculties, details=details, week_numbers=week_numbers or TERM_WEEKS, dividing_rooms={})
+    options = ListOptions(term, faculties, details=details, week_numbers=week_numbers, dividing_rooms={})
     # Only a first reading shows which rows make one request, after cross-listed sections are combined.
     whole = _parse_list(rows, options)
     divisions = list(_find_room_divisions(rows, whole.parsed_file, RoomFinder(details.catalog)))

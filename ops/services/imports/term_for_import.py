@@ -20,6 +20,7 @@ from ops.services.imports.unseated_meetings import read_unseated_meetings
 from ops.services.outside_accounts import university_domains
 from ops.text.reasons import HOURS_CHANGED, IMPORT_UNDONE, ROW_CHANGED, ROW_MISSING
 from projections.rooms.commands import Reserve
+from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
@@ -61,6 +62,7 @@ def term_details(
     sections = set[tuple[int, str]]()
     listed_sections = set[tuple[int, str]]()
     booked_lists = set() if list_name else _lists_without_origins(history, term)
+    other_lists = defaultdict[str, set[tuple[str, Hours]]](set)
     requests = _requests_for_row_matching(history, term)
     for booking, origin in requests.items():
         requirements = booking.requirements
@@ -76,6 +78,9 @@ def term_details(
         listed_sections.update((booking.faculty_id, name) for name in names)
         if origin and origin.list_name == (list_name or ""):
             booked_lists.add((booking.faculty_id, is_short_event(origin.times) and not origin.is_beside_classes))
+        if origin and origin.list_name != list_name:
+            course = names[0].removesuffix(f" {requirements.group}")
+            other_lists[origin.list_name].update((each, origin.times.hours) for each in (*names, course))
         if origin and requirements.hours:
             timed_programs.add((booking.faculty_id, booking.sent_program))
             if origin.name:  # a later list may have renamed the course
@@ -104,6 +109,7 @@ def term_details(
         frozenset(booked_lists),
         booked_rooms=find_booked_rooms(requests),
         stored_names=frozenset(chain(sections, _further_names(history, term, requests))),
+        other_lists=dict(other_lists),
     )
 
 

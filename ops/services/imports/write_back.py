@@ -11,7 +11,6 @@ from ops.lists.request_import import RequestImport
 from ops.lists.request_rows import REQUEST_COLUMNS, SECTIONS
 from ops.lists.tables.columns import format_columns_option
 from ops.lists.tables.result_columns import ROOM_SEPARATOR, FileCopy, with_result_columns
-from ops.services.imports.booked_week_numbers import find_booked_week_numbers
 from ops.services.imports.list_reader import ReadOptions
 from ops.services.imports.list_readings import ListReadings
 from ops.services.imports.row_matching import BookedRow, TermRequests
@@ -62,15 +61,12 @@ def copy_file_with_rooms(
     describe: Callable[[Diagnostic], str] = str,
     *,
     encoding: str | None = None,
-    was_imported: bool = False,
 ) -> FileWithRooms:
     """Copy an import file and add the results of its rows. Raise `InvalidImportFile`.
 
-    `describe` translates an import note. If this very file `was_imported`, its bookings show what its weeks count.
+    `describe` translates an import note.
     """
     source = read_candidate_tables(data, encoding=encoding)
-    if was_imported:
-        options = options._replace(week_numbers=find_booked_week_numbers(source, requests, faculties, options))
     readings = ListReadings(source, requests, faculties, options)
     imported = readings.first
     results = dict(_skipped_rows(imported, describe))

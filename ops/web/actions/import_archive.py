@@ -60,7 +60,7 @@ class FileStore:
         identity = [term, name, sorted(faculty_ids)]
         key = sha256(json.dumps([*identity, file.options.sheets]).encode()).hexdigest()[:32]
         stored_options = file.options._asdict()
-        del stored_options["week_numbers"]  # see `find_booked_week_numbers`
+        del stored_options["week_numbers"]  # the log keeps it with the list's answers
         if file.options.duration is None:  # so that earlier releases can read the description
             del stored_options["duration"]
         options = list(stored_options.values())

@@ -38,6 +38,7 @@ _LEVELS: Final = {
     ("ImportAnswersSaved", 1): 3,
     ("ImportAnswersSaved", 2): 4,
     ("ImportAnswersSaved", 3): 5,
+    ("ImportAnswersSaved", 4): 7,
     ("ImportStarted", 2): 2,
     ("ImportStarted", 3): 6,
     ("MailPositionSaved", 1): 2,

@@ -7,6 +7,7 @@ from projections.rooms.directory.format_levels import (
     MOMENTS_LEVEL,
     POSITIONS_LEVEL,
     SETTINGS_LEVEL,
+    SEVENTH_LEVEL,
     SIXTH_LEVEL,
     TABLES_LEVEL,
 )
@@ -98,7 +99,7 @@ class ImportStarted(NamedTuple):
     file_sha256: str = ""
 
 
-@event_type(older_lengths=(4, 6), levels=(POSITIONS_LEVEL, SETTINGS_LEVEL, TABLES_LEVEL))
+@event_type(older_lengths=(4, 6, 7), levels=(POSITIONS_LEVEL, SETTINGS_LEVEL, TABLES_LEVEL, SEVENTH_LEVEL))
 class ImportAnswersSaved(NamedTuple):
     """These faculties' lists with the header whose digest is `header` are read with these answers from now on.
 
@@ -110,6 +111,9 @@ class ImportAnswersSaved(NamedTuple):
 
     `tables` are kept even without answers. Each has (index of a title, role) in reading order. The first is the list's
     whole table; the others have the roles that identified its rows earlier, newest first.
+
+    With a `list_name`, which may be empty, the answers are that list's own and replace no other list's. `week_numbers`
+    is as in `--week-numbers`.
     """
 
     header: str
@@ -119,6 +123,8 @@ class ImportAnswersSaved(NamedTuple):
     titles: tuple[str, ...] = ()
     lists_exams: bool = False
     tables: tuple[tuple[tuple[int, str], ...], ...] = ()
+    list_name: str | None = None
+    week_numbers: str = ""
 
 
 @event_type(levels=(MOMENTS_LEVEL,))

@@ -14,6 +14,9 @@ ANSWERS_BYTES_MAX: Final = 48_000
 """The size of one header's answers as JSON, so that they fit in one message and one event."""
 
 HEADERS_PER_FACULTY_MAX: Final = 20
+NAMED_HEADERS_PER_FACULTY_MAX: Final = 200
+"""The limit for answers under lists' names. It is higher, because lists with the same titles do not share a record."""
+
 TABLES_MAX: Final = 12
 
 ROOM_LISTS: Final = 0
@@ -22,7 +25,7 @@ ROOM_LISTS: Final = 0
 
 def has_answers(record: ImportAnswersSaved | None) -> bool:
     """Return whether a user chose any of a record's contents."""
-    return record is not None and bool(record.columns or record.meanings)
+    return record is not None and bool(record.columns or record.meanings or record.week_numbers)
 
 
 def are_within_limits(record: ImportAnswersSaved) -> bool:
@@ -33,14 +36,19 @@ def are_within_limits(record: ImportAnswersSaved) -> bool:
 def with_saved_answers(records: Sequence[ImportAnswersSaved], new: ImportAnswersSaved) -> list[ImportAnswersSaved]:
     """Return the kept answers after an event, newest first. A faculty with too many headers loses its oldest."""
     result = [new] if has_answers(new) or new.tables else []
-    # Every list leaves a table. Those are counted separately, so that they displace no answers.
-    counts = {False: Counter[int](), True: Counter[int]()}
-    counts[has_answers(new)].update(new.faculty_ids if result else ())
+    counts = Counter((_limit_group(new), faculty_id) for faculty_id in (new.faculty_ids if result else ()))
     for record in records:
-        remaining = set(record.faculty_ids).difference(new.faculty_ids if record.header == new.header else ())
-        header_counts = counts[has_answers(record)]
-        header_counts.update(remaining)
-        faculty_ids = tuple(sorted(number for number in remaining if header_counts[number] <= HEADERS_PER_FACULTY_MAX))
+        is_replaced = (record.header, record.list_name) == (new.header, new.list_name)
+        remaining = sorted(set(record.faculty_ids).difference(new.faculty_ids if is_replaced else ()))
+        group = _limit_group(record)
+        counts.update((group, faculty_id) for faculty_id in remaining)
+        limit = HEADERS_PER_FACULTY_MAX if record.list_name is None else NAMED_HEADERS_PER_FACULTY_MAX
+        faculty_ids = tuple(faculty_id for faculty_id in remaining if counts[group, faculty_id] <= limit)
         if faculty_ids:
             result.append(record._replace(faculty_ids=faculty_ids))
     return result
+
+
+def _limit_group(record: ImportAnswersSaved) -> tuple[bool, bool]:
+    """Every list leaves a table. Those are counted separately, so that they displace no answers."""
+    return has_answers(record), record.list_name is None

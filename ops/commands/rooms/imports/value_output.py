@@ -11,6 +11,7 @@ from ops.commands.rooms.options.import_files import without_warnings
 from ops.commands.terminal.wrapping import echo
 from ops.diagnostic import Diagnostic
 from ops.lists.answers.meanings import REQUEST_MEANINGS
+from ops.lists.files.diagnostics import KEPT_ANSWERS
 from ops.lists.request_import import RequestImport
 from ops.lists.request_rows import ROLES
 from ops.text.formatting import printable_text
@@ -39,5 +40,5 @@ def print_errors_to_stderr(parsed_file: RequestImport) -> None:
 
 def print_answer_notes(parsed_file: RequestImport) -> None:
     for note in parsed_file.answer_notes:
-        remedy = "; --forget-answers drops them" if note.code in ("kept_meanings", "kept_columns") else ""
+        remedy = "; --forget-answers drops them" if note.code in KEPT_ANSWERS else ""
         echo(f"note     {printable_text(str(note))}{remedy}", err=True)

@@ -31,6 +31,8 @@ class TableRegistrar(Registrar):
     def load(self, text, *values, cross_listed=False, list_name="", **answers):
         self.answer(text, *values, list_name=list_name, **answers)
         self.send("", cross_listed=cross_listed, replaces=None, list_name=list_name)
+        if self.imported.answers_to_copy and set(self.kinds()) != {"unchanged"}:
+            self.change(self.imported.answers_to_copy)
         return self.kinds()
 
     def load_without_table(self, text):

@@ -54,21 +54,72 @@ def test_only_whole_weeks_are_skipped(office, breaks, expected):
     assert booked_weeks(office, "Art") == expected
 
 
-def test_choice_corrects_earlier_bookings_and_is_not_kept(office):
+def send(rows, *options):
+    Path("list.csv").write_text(HEADER + rows)
+    return run_command("import", "list.csv", "--faculty", 1, "--yes", *options)
+
+
+def test_choice_corrects_earlier_bookings_and_is_kept(office):
     add_breaks(office, WEEK_4)
     rows = "Art,1,20,Fr 8-10,1-8\nQuiz,1,20,Fr 14-16,4\n"
-    office.send(rows, header=HEADER)
+    office.send(rows, "--week-numbers", "term", header=HEADER)
     assert office.send(rows, *TEACHING, header=HEADER) == ["changed", "changed"]
     assert (booked_weeks(office, "Art"), booked_weeks(office, "Quiz")) == ([1, 2, 3, 5, 6, 7, 8, 9], [5])
-    copy = run_command("allocations", "--into", "list.csv", *TEACHING)
+    copy = run_command("allocations", "--into", "list.csv")
     assert [line.split(",")[-2:] for line in copy.stdout.splitlines()[1:]] == [["Small", ""]] * 2
-    assert office.send(rows, header=HEADER) == ["changed", "changed"]
+    seq = office.campus.history.seq
+    assert office.send(rows, header=HEADER) == office.send(rows, *TEACHING, header=HEADER) == ["unchanged"] * 2
+    assert office.campus.history.seq == seq
+
+
+@pytest.mark.parametrize(
+    ("weeks", "expected"),
+    [("1-3", [1, 2, 3]), ("1-10", [1, 2, 3, 5, 6, 7, 8, 9, 10]), ("1-9", []), ("4", []), ("5", [])],
+)
+def test_row_is_unclear_if_the_countings_give_other_meetings(office, weeks, expected):
+    add_breaks(office, WEEK_4)
+    outcome = send(f"Art,1,20,Fr 8-10,{weeks}\nLaw,1,20,Mo 8-10,1-2\n")
+    assert (booked_weeks(office, "Art"), booked_weeks(office, "Law")) == (expected, [1, 2])
+    assert (outcome.status, "--week-numbers" in outcome.stderr) == ((0, False) if expected else (1, True))
+
+
+def test_changed_row_keeps_its_booking_until_the_choice(office):
+    send("Art,1,20,Fr 8-10,3-6\n")
+    add_breaks(office, WEEK_4)
+    assert send("Art,1,20,Fr 8-10,3-6\n").status == 0
+    assert send("Art,1,20,Fr 8-10,3-7\nLaw,1,20,Mo 8-10,1\n", "--release-missing").status == 1
+    assert booked_weeks(office, "Art") == [3, 5, 6]
+
+
+def test_choice_belongs_to_one_list_and_can_be_forgotten(office):
+    add_breaks(office, WEEK_4)
+    send("Art,1,20,Fr 8-10,3-6\n", *TEACHING)
+    assert send("Law,1,20,Mo 8-10,3-6\n", "--list", "evening").status == 1
+    assert "kept from an earlier import (teaching); --forget-answers" in preview("3-6")
+    send("Art,1,20,Fr 8-10,3-6\nBio,1,20,Tu 8-10,1\n", "--forget-answers")
+    assert "may count or skip Recess" in preview("3-6")
+
+
+def test_faculties_with_different_choices_need_a_new_one(office):
+    header = f"Faculty,{HEADER}"
+    rows = "1,Art,1,20,Fr 8-10,3-6\n", "2,Law,1,20,Mo 8-10,38-39\n"
+    office.send(rows[0], header=header)
+    office.send(rows[1], "--week-numbers", "calendar", header=header)
+    Path("list.csv").write_text(header + "".join(rows))
+    outcome = run_command("import", "list.csv", "--yes")
+    assert (outcome.status, "different numberings" in outcome.stderr) == (1, True)
+
+
+def test_new_list_keeps_a_copy_of_the_answers_that_it_started_from(office):
+    send("Art,1,20,Fr 8-10,3-6\n")
+    send("Law,1,20,Mo 8-10,3-6\n", "--list", "evening")
+    assert [record.list_name for record in office.campus.history.directory.import_answers[:2]] == ["evening", ""]
 
 
 def test_preview_says_how_weeks_were_counted_only_if_the_term_has_a_recess(office):
     assert "counted" not in preview("1-8")
     add_breaks(office, WEEK_4)
-    assert "including Recess: if the list skips that break, pass --week-numbers teaching" in preview("1-8")
+    assert "pass --week-numbers teaching if the list skips that break" in preview("1-8")
     assert "counted as teaching weeks, which skip Recess" in preview("1-8", *TEACHING)
     assert "counted without a gap, including Recess" in preview("1-8", "--week-numbers", "term")
     assert "counted without a gap, including Recess" in preview("KW 36-40", *TEACHING)

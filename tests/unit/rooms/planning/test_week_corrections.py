@@ -82,27 +82,28 @@ def test_choosing_another_numbering_moves_the_bookings(office):
     assert (weeks(office, "Art"), weeks(office, "Law")) == ([3, 4], list(range(1, 11)))
 
 
-def test_doubtful_weeks_leave_out_new_and_changed_rows_and_release_nothing(office):
+def test_doubtful_weeks_leave_out_only_new_and_changed_rows(office):
     unchanged = "Art,1,20,Mo 8-10,6-15\n"
-    office.send(f"{unchanged}Law,1,20,Tu 8-10,6-15\nZoo,1,20,We 8-10,6-15\n", "--week-numbers", "term", header=WEEKLY)
+    booked = f"{unchanged}Law,1,20,Tu 8-10,6-15\nZoo,1,20,We 8-10,6-15\n"
+    office.send(booked, "--week-numbers", "term", header=WEEKLY)
+    assert send(WEEKLY + booked, "--forget-answers").status == 0
     seq = office.campus.history.seq
-    assert send(WEEKLY + unchanged, "--release-missing").status == 0
     rows = f"{unchanged}Law,1,25,Tu 8-10,6-15\nBio,1,20,Th 8-10,6-15\n"
-    outcome = send(WEEKLY + rows, "--release-missing", "--show-all", "-o", "json")
+    outcome = send(WEEKLY + rows, "--show-all", "-o", "json")
     assert {row["line"]: row["change"] for row in outcome.rows} == {2: "unchanged", 3: "unclear", 4: "unclear"}
     assert (outcome.status, office.campus.history.seq) == (1, seq)
-    assert "--week-numbers" in outcome.stderr and "nothing is released" in " ".join(outcome.stderr.split())
+    assert "--week-numbers" in outcome.stderr
 
-    assert send(f"{WEEKLY}{rows}Music,1,20,Fr 8-10,\n").status == 1
-    assert (len(office.meetings("Music")), office.meetings("Bio")) == (10, [])
-    assert send(WEEKLY + rows, "--release-missing", "--week-numbers", "term").status == 0
-    assert (weeks(office, "Bio"), office.meetings("Zoo")) == ([6, 7, 8, 9, 10], [])
+    assert send(f"{WEEKLY}{rows}Music,1,20,Fr 8-10,\n", "--release-missing").status == 1
+    assert [len(office.meetings(course)) for course in ("Music", "Bio", "Law", "Zoo")] == [10, 0, 5, 0]
+    assert send(f"{WEEKLY}{rows}Music,1,20,Fr 8-10,\n", "--week-numbers", "term").status == 0
+    assert weeks(office, "Bio") == [6, 7, 8, 9, 10]
 
 
-def test_copy_with_rooms_takes_the_same_choice(office):
+def test_copy_with_rooms_takes_the_kept_choice(office):
     office.send("Art,1,20,Mo 8-10,43-2\n", "--week-numbers", "calendar", header=WEEKLY)
-    assert "Small" not in run_command("allocations", "--into", "list.csv").stdout
-    copy = run_command("allocations", "--into", "list.csv", "--week-numbers", "calendar")
+    assert "Small" not in run_command("allocations", "--into", "list.csv", "--week-numbers", "term").stdout
+    copy = run_command("allocations", "--into", "list.csv")
     assert copy.stdout.splitlines()[1] == "Art,1,20,Mo 8-10,43-2,Small,"
 
 

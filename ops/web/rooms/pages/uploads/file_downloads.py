@@ -61,7 +61,6 @@ def build_routes(config: ClusterConfig, follower: LogFollower, store: FileStore)
                 translate,
                 lambda diagnostic: diagnostics_in_words([diagnostic], translate)[0],
                 encoding=file.encoding,
-                was_imported=True,
             )
         except InvalidImportFile as error:
             raise HTTPException(400, f"{stored.name}: {import_error_in_words(error, translate)}") from None

@@ -7,6 +7,7 @@ from operator import attrgetter
 from typing import Any, Final, NamedTuple
 
 from nodes.config.cluster import ClusterConfig
+from ops.lists.files.diagnostics import KEPT_ANSWERS
 from ops.services.imports.bulk_submit import current_rooms
 from ops.services.imports.import_results import ImportReport, RowKind, RowResult
 from ops.services.imports.permissions import may_change_bookings, may_change_faculty
@@ -161,8 +162,7 @@ class ImportView:
             "column_form": without_faculty_choices(column_form) if job.unknown_faculties else column_form,
             "unusable_answers": diagnostics_in_words(unusable, translate),
             "answer_notes": [describe(note) for note in parsed_file.answer_notes if note not in unusable],
-            "has_kept_answers": bool(unusable)
-            or any(note.code in ("kept_meanings", "kept_columns") for note in parsed_file.answer_notes),
+            "has_kept_answers": bool(unusable) or any(note.code in KEPT_ANSWERS for note in parsed_file.answer_notes),
             "combined": [cross_listing_in_words(group, translate) for group in report.newly_combined_classes],
             "sentence": lambda text: text[:1].upper() + text[1:],
         }

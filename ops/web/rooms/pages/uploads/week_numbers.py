@@ -3,9 +3,9 @@
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
+from ops.lists.answers.kept_week_numbers import has_weeks
 from ops.lists.files.diagnostics import WEEK_COUNTINGS
 from ops.lists.request_import import RequestImport
-from ops.lists.request_rows import WEEKS
 from ops.lists.times.week_numbering import NUMBERINGS_BY_NAME, WeekNumbering
 from ops.text.diagnostics import diagnostic_in_words
 from ops.text.translations import Translations
@@ -39,22 +39,29 @@ class WeekNumbersFields(NamedTuple):
 class WeekNumbersQuestion(NamedTuple):
     """`is_urgent` means that the answer decides whether some rows are booked, or that the user has given one.
 
-    `counting` says how the weeks were counted, if the term has a recess.
+    `counting` says how the weeks were counted, if the term has a recess. `blank_choice` names the label of the
+    option that chooses nothing.
     """
 
     fields: WeekNumbersFields
     is_urgent: bool
     counting: str
+    blank_choice: str
 
 
 def build_week_numbers_question(
     parsed_file: RequestImport, form: Mapping[str, str], translate: Translations
 ) -> WeekNumbersQuestion | None:
     """Return None if the file has no column of weeks. `form` has the fields with which it was read."""
-    if not parsed_file.has_hours or all(column.field != WEEKS for column in parsed_file.columns):
+    if not parsed_file.has_hours or not has_weeks(parsed_file):
         return None
     fields = WeekNumbersFields.of(form)
     has_contradiction = any(error.code == "weeks_contradict_dates" for error in parsed_file.row_errors)
-    is_urgent = any(fields) or has_contradiction or parsed_file.doubtful_weeks is not None
+    answer_codes = {note.code for note in parsed_file.answer_notes}
+    if parsed_file.doubtful_weeks is not None or "other_week_numbers" in answer_codes:
+        blank_choice = "undecided"
+    else:
+        blank_choice = "kept" if "kept_week_numbers" in answer_codes else "default"
+    is_urgent = any(fields) or has_contradiction or blank_choice == "undecided"
     countings = (diagnostic_in_words(note, translate) for note in parsed_file.notes if note.code in WEEK_COUNTINGS)
-    return WeekNumbersQuestion(fields, is_urgent, next(countings, ""))
+    return WeekNumbersQuestion(fields, is_urgent, next(countings, ""), blank_choice)
