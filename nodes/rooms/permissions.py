@@ -17,7 +17,7 @@ from nodes.rooms.wire.request_types import REQUEST_TYPES
 from nodes.transport.authorization import NOTHING, REQUESTS, RolePermissions
 from nodes.transport.listener_names import HEARTBEATS
 from projections.rooms.commands import Answer, Reserve
-from projections.rooms.directory.events import ImportAnswersSaved, ImportStarted
+from projections.rooms.directory.events import ImportAnswersSaved, ImportStarted, RowsLeftOut
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.attribution import COMMAND, Attribution
 from projections.rooms.events import OPERATOR_ACTOR, is_operator
@@ -46,7 +46,7 @@ ROLES: Final[RolePermissions] = _RoomsRoles(
     },
 )
 
-_IMPORT_CHANGES = ImportStarted, ImportAnswersSaved
+_IMPORT_CHANGES = ImportStarted, ImportAnswersSaved, RowsLeftOut
 
 REVOCABLE_KINDS: Final = ("operator", "faculty")
 """The kinds of key that the log can revoke. Other keys obey only the files, so that no event can prevent a recovery."""

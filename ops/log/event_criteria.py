@@ -13,7 +13,7 @@ KINDS: Final = {
     "expired": ("Expired",),
     "released": ("Released", "Reinstated"),
     "corrected": ("Corrected",),
-    "imports": ("ImportStarted", "ImportAnswersSaved"),
+    "imports": ("ImportStarted", "ImportAnswersSaved", "RowsLeftOut"),
     "terms": (
         "CatalogAdopted", "TermOpened", "TermRelisted", "TermDated", "TermRulesSet", "Corrected", "TermClosed",
         "CurrentTermChosen", "TimeZoneChosen",

@@ -133,6 +133,7 @@ FIELDS: Final[dict[type, dict[str, Content]]] = {
     directory.TimeZoneChosen: _fields("zone previous"),
     directory.ImportStarted: _fields("import_id term", digest=DIGEST, file_sha256=DIGEST),
     directory.ImportAnswersSaved: _fields("header columns titles tables week_numbers", meanings=TEXT, list_name=TEXT),
+    directory.RowsLeftOut: _fields("term", list_name=TEXT, rows=TEXT),
     # A recipient has a prefix: `owner:ana@example.edu` or `faculty:3`.
     directory.MailPositionSaved: _fields("cluster_id sender", recipient=ACCOUNT, deferred=ACCOUNT),
     directory.RolesAssigned: _fields("roles", account=ACCOUNT),

@@ -161,7 +161,7 @@ class Story:
         for section in change.action.aspects.keys() - listed.sections.keys():  # these have been released
             self.pending[section] = set(ASPECTS)
         self.edits.record_list(change)
-        if set(change.events) - {"ImportStarted", "ImportAnswersSaved"}:
+        if set(change.events) - {"ImportStarted", "ImportAnswersSaved", "RowsLeftOut"}:
             is_continued = "ImportStarted" not in change.events and "import" in self.undoable
             if not is_continued:
                 self.undoable["import"] = Undoable(self.now, change.before, (), listed=listed, edits=former_edits)

@@ -37,7 +37,7 @@ from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.taken_dates import Substitute
 from tests.unit.rooms.directory.people import PEOPLE_CHANGES
-from tests.unit.rooms.directory.sample_changes import ANSWERS, CHANGES, DEFERRING, FINISHED, STARTED
+from tests.unit.rooms.directory.sample_changes import ANSWERS, CHANGES, DEFERRING, FINISHED, LEFT_OUT, STARTED
 from tests.unit.rooms.histories import LABELLED
 
 
@@ -211,6 +211,7 @@ DIRECTORY_CHANGES = (
     *PEOPLE_CHANGES,
     ANSWERS._replace(columns="program,-"),
     ImportStarted("import", "2026-1", (1,), "digest", "f6" * 32),
+    LEFT_OUT,
     STARTED,
     DEFERRING,
     FINISHED,

@@ -4,6 +4,7 @@ from projections.rooms.directory import events
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.grants import FEED, LINK, PERSON, TOKEN, VISITOR_ROLE, Grant, grant_id_of
 from projections.rooms.directory.import_answers import ROOM_LISTS
+from projections.rooms.directory.left_out_rows import LeftOutRow, Remark
 from projections.rooms.domain.attribution import COMMAND, CONSOLE, OIDC, PROXY, Attribution
 from projections.rooms.domain.term_rules import REQUESTER_ROLE
 from tests.property.bookings.operations import NotApplicable
@@ -11,6 +12,7 @@ from tests.property.bookings.operations import NotApplicable
 WEIGHTS = {
     "create_link": 4, "create_token": 4, "create_feed": 2, "redeem_link": 3, "revoke_grants": 1,
     "revoke_key": 1, "add_faculties": 1, "choose_term": 1, "start_import": 2.5, "save_answers": 2.5,
+    "leave_out_rows": 1,
     "save_mail_position": 2.5, "assign_roles": 3, "remove_person": 2, "bind_subject": 2.5, "clear_binding": 1,
     "clear_all_bindings": 0.5, "choose_time_zone": 2, "order_erasure": 3,
 }  # fmt: skip
@@ -116,6 +118,13 @@ class DirectoryOperations(RandomCommands):
         term, digest = self._choice(["2031-1", "2031-2"]), self._choice(["", self._hash()])
         start = events.ImportStarted(self._campus.new_id(), term, self._some(FACULTIES), digest)
         return self._command(start._replace(file_sha256=self._choice(["", self._hash()])))
+
+    def leave_out_rows(self):
+        faculty_id = self._choice(FACULTIES)
+        remarks = (Remark("unclear_day", (self._text("day"), "Tu / Th")),)
+        rows = LeftOutRow(faculty_id, self._text("Art"), "T 8-10", remarks=remarks), LeftOutRow(0, "", cause="released")
+        term, list_name = self._choice(["2031-1", "2031-2"]), self._choice(["", self._text("list")])
+        return self._command(events.RowsLeftOut(term, faculty_id, list_name, rows[: self._choice([0, 1, 2])]))
 
     def save_answers(self):
         header, columns = self._choice(["header 1", "header 2"]), self._choice(["", "program,-", "-,program,seats"])

@@ -53,6 +53,7 @@ from projections.rooms.replay import EventDigest
 from tests.replay.activated_history import add_activated_history
 from tests.replay.fourth_level_history import add_fourth_level_history
 from tests.replay.instructor_history import add_instructor_history
+from tests.replay.left_out_history import add_left_out_history
 from tests.replay.named_answers_history import add_named_answers_history
 from tests.replay.question_history import add_question_history
 from tests.replay.second_level_history import add_requests_history, add_second_level_history
@@ -153,6 +154,7 @@ def full_history() -> Driver:
     add_fourth_level_history(driver)
     add_table_history(driver)
     add_sixth_level_history(driver)
+    add_left_out_history(driver)
     add_question_history(driver)
     add_named_answers_history(driver)
     driver.do(Reserve("held last", 1, "F1", 1, "P1", "2031-1", 1, 0, False))

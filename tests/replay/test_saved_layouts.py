@@ -16,11 +16,13 @@ from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.origin import Origin
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import AllocationHistory
+from projections.rooms.queries.left_out_rows import current_left_out_rows
 from projections.rooms.queries.people import known_people
 from projections.rooms.queries.placements import PlacementQuery
 from tests.replay.copies import Copy, assert_agree
 from tests.replay.instructor_history import FORMER, INSTRUCTOR
 from tests.replay.kept_logs import LOGS_DIR, open_stored_log, projections
+from tests.replay.left_out_history import LEFT_OUT
 from tests.replay.named_answers_history import NAMED_ANSWERS
 from tests.replay.sixth_level_history import FILE_IMPORT
 from tests.replay.table_history import ROOM_ANSWERS, SECTION_ANSWERS, UNUSED_ANSWERS
@@ -115,6 +117,10 @@ def test_stored_event_has_its_title_in_place_of_its_program() -> None:
     history = restored_history("rooms-events")
     [event] = history.bookings_with_id("farewell")
     assert (history.programs[1, event.program_id], event.program, event.name) == ("(events)", "Farewell", "Farewell")
+
+
+def test_stored_snapshot_has_the_rows_that_an_import_left_out() -> None:
+    assert list(current_left_out_rows(restored_history("rooms-left-out"), "exams").values()) == [LEFT_OUT]
 
 
 def test_stored_exam_has_one_headcount_for_its_rooms() -> None:

@@ -40,11 +40,11 @@ class ChangedTerm:
     def list_text(self, rows):
         return HEADER + "".join(f"{row.format(term=self.name)}\n" for row in rows.values())
 
-    def send(self, rows=CHANGED_LIST):
+    def send(self, rows=CHANGED_LIST, *further_options):
         """Import a list, and return the exit status."""
         self._list_path.write_text(self.list_text(rows))
         options = "--term", self.name, "--keep-rooms", "--yes", "--dir", self._site.cluster.directory
-        return aulario("import", self._list_path, *options).returncode
+        return aulario("import", self._list_path, *options, *further_options).returncode
 
     def allocation(self, course):
         return next(row for row in self._site.rows("allocations", "--term", self.name) if row["program"] == course)

@@ -10,6 +10,7 @@ from nodes.rooms.wire.messages import ReinstateRequest
 from ops.commands.cluster.grants import open_grant_log
 from ops.services.server_requests import send_directory_change
 from projections.rooms.directory import events
+from projections.rooms.directory.left_out_rows import LeftOutRow, Remark
 from tests.api.client import Api
 from tests.web.requesters import TERM, ProxyClient, ask, linked_requester, open_term
 
@@ -108,11 +109,13 @@ class MarkedCluster:
         creator = ProxyClient(self.site, "registrar@example.edu")
         assert creator.post("/sistema/programas", {"nombre": "mksign1", "permisos": "visitor"}).status == 200
         config = self.site.cluster.config
+        left_out_row = LeftOutRow(1, "mkleftname1", "mklefttimes1", remarks=(Remark("catalog", ("mkleftcell1",)),))
         recipients = "owner:mkrecipient1@example.edu", ("owner:mkdeferred1@example.edu",)
         for change in (
             events.SubjectBound("mkbound1@example.edu", "ab" * 32),
             events.BindingCleared("mkbound1@example.edu"),
             events.ImportAnswersSaved("cd" * 16, (1,), "", (("Type", "mkvalue1", "skip"),)),
+            events.RowsLeftOut(config.current_term, 1, "mkleftlist1", (left_out_row,)),
             events.MailPositionSaved(config.cluster_id, "a", 1_000, 1, 2, *recipients),
         ):
             assert open_grant_log(config).send_change(change)

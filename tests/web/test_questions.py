@@ -7,7 +7,7 @@ from playwright.sync_api import expect
 
 from ops.text.translations import get_translations
 from tests.web.client import Upload
-from tests.web.open_questions import CHANGED_LIST, ChangedTerm
+from tests.web.open_questions import CHANGED_LIST, FIRST_LIST, ChangedTerm
 from tests.web.requesters import linked_requester
 
 ALL = ["Art 1", "Botany 1", "Chemistry 1", "Drama 1"]
@@ -167,9 +167,27 @@ def test_auditor_cannot_answer_and_a_lecturer_sees_no_question(site, browse, ask
     assert lecturer.post(f"{booking_url}/pregunta", {"respuesta": "mine"}).status == 403
 
 
+def test_list_that_only_adds_or_removes_questions_can_be_confirmed(visit, changed):
+    def preview(rows):
+        page = visit("/pedir/lista", language="en")
+        page.select_option("#periodo", changed.name)
+        file = {"name": "list.csv", "mimeType": "text/csv", "buffer": changed.list_text(rows).encode()}
+        page.set_input_files("#archivo", file)
+        page.get_by_role("button", name="Preview").click()
+        return page
+
+    for rows, expected in ((CHANGED_LIST, ALL), (FIRST_LIST, [])):
+        page = preview(rows)
+        expect(page.locator("#progress")).to_contain_text("No booking changes")
+        page.get_by_role("button", name="Confirm the list").click()
+        expect(page.get_by_role("link", name="Show the calendar")).to_be_visible()
+        assert changed.asked_sections() == expected
+    expect(preview(FIRST_LIST).locator("#progress")).to_contain_text("There is nothing to book or change")
+
+
 def test_preview_with_only_answers_can_be_sent(browse, changed):
     page = upload(browse, changed)
-    assert page.count("#progress button") == 0
+    assert page.texts("#progress button") == ["Confirm the list"]
     for name, label in zip(ALL, ("Keep mine", "Keep mine", "Wait for", "Keep the old hours"), strict=True):
         press(page, preview_row(page, name), label)
         assert f"Your answer: {label}" in preview_row(page, name).text()

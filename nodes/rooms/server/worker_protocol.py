@@ -26,7 +26,7 @@ from projections.rooms.commands import (
     PlacementChange,
     RoomPeriod,
 )
-from projections.rooms.directory.events import DIRECTORY_TYPES
+from projections.rooms.directory.events import DIRECTORY_TYPES, RowsLeftOut
 from projections.rooms.directory.grants import Grant
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.catalog import OwningFaculty, Room
@@ -48,7 +48,8 @@ def _rebuild_rooms(rows: tuple[Any, ...]) -> tuple[Room, ...]:
 
 def _rebuild_directory_change(named_change: tuple[str, Any]) -> Any:
     name, values = named_change
-    return DIRECTORY_TYPES[name]._make([Grant(*values[0])] if name == "GrantCreated" else values)
+    change = DIRECTORY_TYPES[name]._make([Grant(*values[0])] if name == "GrantCreated" else values)
+    return change.with_named_rows() if isinstance(change, RowsLeftOut) else change
 
 
 _REBUILD_FIELD: Final[dict[str, Callable[[Any], Any]]] = {

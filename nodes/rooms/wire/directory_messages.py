@@ -1,5 +1,6 @@
 """The message that changes the directory (wire type DIR), and the formats of its changes."""
 
+import json
 import re
 from collections.abc import Mapping
 from datetime import date
@@ -18,6 +19,7 @@ from nodes.rooms.wire.fields import (
     Field,
     FieldError,
     FieldType,
+    MessageSchema,
     declare_message,
     list_reader,
     read,
@@ -43,6 +45,14 @@ from projections.rooms.directory.import_answers import (
     TABLES_MAX,
     TITLES_MAX,
     are_within_limits,
+)
+from projections.rooms.directory.left_out_rows import (
+    LEFT_OUT_BYTES_MAX,
+    LEFT_OUT_ROWS_MAX,
+    REMARK_VALUES_MAX,
+    REMARKS_MAX,
+    LeftOutRow,
+    Remark,
 )
 from projections.rooms.domain.accounts import ACCOUNT_RULE, is_account
 from projections.rooms.domain.limits import Quotas
@@ -115,6 +125,16 @@ def _is_week_numbering(value: Any) -> bool:
         return False
 
 
+def _check_left_out_rows(record: events.RowsLeftOut, _fields: Mapping[str, Any]) -> None:
+    if len(json.dumps(record.rows)) > LEFT_OUT_BYTES_MAX:
+        raise FieldError("filas", f"must have at most {LEFT_OUT_BYTES_MAX} bytes")
+
+
+def _record_list_type(schema: MessageSchema, noun: str, max_length: int) -> FieldType:
+    item = record_type(schema)
+    return FieldType(list_reader(item.read, noun, 0, max_length), lambda records: list(map(item.write, records)))
+
+
 def _is_time_zone(value: Any) -> bool:
     try:
         # Files such as `localtime` and `posix/…` load too, but differ between machines.
@@ -161,6 +181,23 @@ _GRANT: Final = declare_message(
     Field("usada", "redeemed_us", NUMBER, 0),
     Field("sesion", "session_hash", _HASH, ""),
     rule=_check_grant,
+)
+
+_REMARK: Final = declare_message(
+    Remark,
+    None,
+    Field("codigo", "code", NAME),
+    Field("valores", "values", FieldType(list_reader(TEXT.read, "value", 0, REMARK_VALUES_MAX), list), ()),
+)
+_LEFT_OUT_ROW: Final = declare_message(
+    LeftOutRow,
+    None,
+    Field("facultad", "faculty_id", ID),
+    Field("nombre", "name", TEXT),
+    Field("horario", "times", TEXT, ""),
+    Field("reservada", "has_booking", BOOL, False),
+    Field("causa", "cause", TEXT, ""),
+    Field("observaciones", "remarks", _record_list_type(_REMARK, "remark", REMARKS_MAX), ()),
 )
 
 _CHANGES: Final = (
@@ -214,6 +251,17 @@ _CHANGES: Final = (
         Field("lista", "list_name", TEXT, None),
         Field("semanas", "week_numbers", _WEEK_NUMBERS, ""),
         rule=_check_answers,
+    ),
+    declare_message(
+        events.RowsLeftOut,
+        "omitidas",
+        Field("semester", "term", NAME),
+        Field("facultad", "faculty_id", ID),
+        Field("nombre", "list_name", NAME, ""),
+        Field("filas", "rows", _record_list_type(_LEFT_OUT_ROW, "row", LEFT_OUT_ROWS_MAX), ()),
+        Field("otras", "omitted_count", ID, 0),
+        Field("exportacion", "is_own_export", BOOL, False),
+        rule=_check_left_out_rows,
     ),
     declare_message(
         events.MailPositionSaved,

@@ -40,7 +40,7 @@ from ops.text.reasons import IMPORT_UNDONE, MOVED_FOR_LIST, ROW_CHANGED, ROW_MIS
 from ops.text.room_ranges import abbreviate_room_ids
 from projections.rooms.commands import ACCEPTED, OVERTAKEN, RELEASED, UNAVAILABLE, CorrectPlacements, Result
 from projections.rooms.directory.commands import INVALID_GRANT, SUPERSEDED
-from projections.rooms.directory.events import ImportAnswersSaved, ImportStarted
+from projections.rooms.directory.events import ImportAnswersSaved, ImportStarted, RowsLeftOut
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.preview_results import ListPreview, PreviewMove, PreviewRow, ReplacementStep
@@ -302,6 +302,14 @@ class BulkSubmission:
             since=self._first_day,
         )
         return not isinstance(self._ask_primary(correction_request(command), principal, is_attributed=False), Res)
+
+    def record_left_out_rows(self, records: Iterable[RowsLeftOut]) -> None:
+        """Log the rows for *Today*, unless only programs' keys are on this machine. Raise like `send`."""
+        for record in records:
+            if role := self._role_for_import_start(set(record.faculty_ids)):
+                reply = self._ask_primary(DirectoryRequest(str(uuid4()), record), role)
+                if isinstance(reply, Res) and reply.status != ACCEPTED:
+                    raise refusal_error("record the rows that were left out", reply)
 
     def _require_keys(self) -> None:
         """Raise KeysError before anything changes if a key is missing."""

@@ -24,6 +24,7 @@ from ops.services.imports.import_preview import (
     preview_with_progress,
     unreadable_row_sections,
 )
+from ops.services.imports.left_out_recording import changed_left_out_records
 from ops.services.imports.log_access import ImportLog
 from ops.services.imports.permissions import may_change_faculty, operator_of, requestable_faculties
 from ops.services.imports.preview_mismatches import (
@@ -36,6 +37,7 @@ from ops.services.imports.term_for_import import read_import_history, sections_c
 from ops.services.plans import Actor
 from ops.text.formatting import format_count
 from projections.rooms.commands import LIMIT_REACHED, RULE_VIOLATION, TERM_CLOSED, UNKNOWN_TERM, Result
+from projections.rooms.directory.events import RowsLeftOut
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.import_options import ImportOptions, ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
@@ -190,6 +192,11 @@ class ListImport:
         assert self.preview is not None, "an import is planned before it is sent"
         return self.preview
 
+    def left_out_records(self, history: RequestHistory, preview: ListPreview) -> list[RowsLeftOut]:
+        """Return the records that change the list's left-out rows under *Today*."""
+        allowed_ids = requestable_faculties(self.config, self.actor)
+        return changed_left_out_records(history, self.term, self.parsed_file, preview, allowed_ids)
+
     def prepare_submission(self, sender: Sender, *, pauses_on_mismatch: bool = True) -> BulkSubmission:
         """Return the submission for `send`. Call `require_permission` first, unless the actor holds the keys."""
         preview = self.require_preview()
@@ -240,6 +247,8 @@ class ListImport:
             self.send_round(submission)
             if submission.is_complete:
                 submission.record_questions()
+                find_records = partial(self.left_out_records, preview=submission.preview)
+                submission.record_left_out_rows(self.log.query(find_records))
                 return
             is_preview_outdated = submission.mismatches or submission.move_refusal is not None
             if not (submission.is_halted and is_preview_outdated):

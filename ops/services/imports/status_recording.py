@@ -15,11 +15,11 @@ from ops.errors import REFUSED, USAGE, classify_error
 from ops.lists.request_import import RequestImport
 from ops.services.errors import Forbidden
 from ops.services.imports.errors import ReleaseLimitReached
+from ops.services.imports.left_out_recording import is_problem_without_question
 from ops.services.imports.list_import import ListImport, find_file_error
 from ops.services.imports.permissions import requestable_faculties
 from ops.services.plans import Actor
-from projections.rooms.commands import INVALID
-from projections.rooms.planning.preview_results import ListPreview, PreviewRow
+from projections.rooms.planning.preview_results import ListPreview
 
 
 class ImportRecorder:
@@ -106,12 +106,7 @@ class ImportRecorder:
 
 
 def count_problems_without_question(parsed_file: RequestImport, preview: ListPreview) -> int:
-    """Count the rows that were not applied, and have no booking to hold a question. *Today* lists denials itself."""
-    return len(parsed_file.skipped_rows) + sum(_is_problem(row) and row.question is None for row in preview.rows)
-
-
-def _is_problem(row: PreviewRow) -> bool:
-    return row.conflict is not None or row.is_refused or row.result.status == INVALID
+    return len(parsed_file.skipped_rows) + sum(map(is_problem_without_question, preview.rows))
 
 
 def _listed_faculties(parsed_file: RequestImport) -> Iterable[int]:

@@ -6,6 +6,7 @@ from typing import Any, Final, NamedTuple
 from starlette.requests import Request
 
 from ops.config.time_zone import current_moment
+from ops.services.imports.left_out_rows import list_left_out_entries
 from ops.services.imports.permissions import may_change_faculty
 from ops.services.imports.question_summaries import QuestionDescriber, QuestionSummary
 from ops.services.imports.questions import (
@@ -27,6 +28,7 @@ from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.matching.comparison_results import Conflict
 
 KIND: Final = "row_not_applied"
+LEFT_OUT_KIND: Final = "row_left_out"
 ANSWERED_FIELD: Final = "respondida"
 """The query parameter with the number of the booking whose question the user has just answered."""
 
@@ -56,16 +58,29 @@ class QuestionList(NamedTuple):
     note: AnswerNote | None
 
 
+class LeftOutList(NamedTuple):
+    """The start page's rows that imports left out. An entry of the `page` can stand for several rows."""
+
+    page: Page
+    is_unfolded: bool
+    row_count: int
+
+
+def build_left_out_list(request: Request, history: RequestHistory, terms: Sequence[str]) -> LeftOutList:
+    reader = signed_in_user(request).reader
+    today = current_moment().day
+    translate = translations_for(request)
+    entries = [entry for term in terms for entry in list_left_out_entries(history, term, today, translate, reader)]
+    page, is_unfolded = _select_rows(request, LEFT_OUT_KIND, entries)
+    return LeftOutList(page, is_unfolded, sum(entry.count for entry in entries))
+
+
 def build_question_list(request: Request, history: RequestHistory, terms: Sequence[str]) -> QuestionList:
     reader = signed_in_user(request).reader
     now = current_moment()
     questions = [asked for term in terms for asked in open_questions(history, term, now, reader)]
     questions.sort(key=lambda asked: asked.booking.number)
-    is_unfolded = request.query_params.get("ver") == KIND
-    if is_unfolded:
-        page = select_page(questions, request.query_params.get("pagina", ""), PAGE_ROWS)
-    else:
-        page = select_page(questions, "", FOLDED_ROWS)
+    page, is_unfolded = _select_rows(request, KIND, questions)
     page = page._replace(rows=_build_rows(request, history, page.rows))
     return QuestionList(page, is_unfolded, _find_answer_note(request, history))
 
@@ -78,6 +93,13 @@ def booking_question_context(request: Request, history: RequestHistory, booking:
         "question_row": _build_rows(request, history, [asked])[0] if asked else None,
         "answer_note": _find_answer_note(request, history),
     }
+
+
+def _select_rows(request: Request, kind: str, rows: Sequence[object]) -> tuple[Page, bool]:
+    """Return the rows of a group to show, and whether the group is unfolded."""
+    if request.query_params.get("ver") == kind:
+        return select_page(rows, request.query_params.get("pagina", ""), PAGE_ROWS), True
+    return select_page(rows, "", FOLDED_ROWS), False
 
 
 def _build_rows(request: Request, history: RequestHistory, questions: Sequence[OpenQuestion]) -> list[QuestionRow]:

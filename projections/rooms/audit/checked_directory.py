@@ -24,7 +24,7 @@ from projections.rooms.event_encoding import (
 )
 
 _REQUEST_EVENTS: Final = ("TermOpened", "Reserved", "Denied", "Confirmed", "Rejected")
-_IMPORT_CHANGES: Final = (directory.ImportStarted, directory.ImportAnswersSaved)
+_IMPORT_CHANGES: Final = (directory.ImportStarted, directory.ImportAnswersSaved, directory.RowsLeftOut)
 _CHANGES: Final = frozenset(
     ("Released", "Reinstated", "Corrected", "TermDated", "TermRulesSet", "TermRelisted", "TermClosed")
 )
@@ -53,6 +53,7 @@ _LEVELS: Final = {
     ("TermRulesSet", 2): 3,
     ("TimeZoneChosen", 1): 4,
     ("ErasureOrdered", 1): 4,
+    ("RowsLeftOut", 1): 7,
 }
 """The format level of each event type and version that needs one."""
 

@@ -22,6 +22,7 @@ from projections.rooms.directory.events import (
     GrantsRevoked,
     ImportAnswersSaved,
     ImportStarted,
+    RowsLeftOut,
     SubjectBound,
 )
 from projections.rooms.directory.grants import LINK, TOKEN, VISITOR_ROLE, Grant
@@ -79,7 +80,7 @@ def _is_within_scope(grant: Grant, role: str, command: Any) -> bool:
         return True  # everyone may sign out
     if isinstance(change, GrantCreated) and change.grant.is_personal_feed:
         return grant.kind == LINK  # `decide_directory_change` checks whose feed it is
-    if change is not None and not isinstance(change, ImportStarted | ImportAnswersSaved):
+    if change is not None and not isinstance(change, ImportStarted | ImportAnswersSaved | RowsLeftOut):
         return grant.is_for_operator
     if change is not None and not role:
         # Whoever may request rooms for each of the faculties may import for them.
@@ -108,7 +109,7 @@ def _is_within_roles(directory: Directory, person: Person, role: str, command: A
     match change := command.change:
         case SubjectBound():
             return change.account == person.account
-        case ImportStarted() | ImportAnswersSaved():
+        case ImportStarted() | ImportAnswersSaved() | RowsLeftOut():
             return role in person.roles or all(f"program:{each}/*" in person.roles for each in change.faculty_ids)
         case GrantCreated():
             grant = change.grant

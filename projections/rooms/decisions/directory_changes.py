@@ -101,6 +101,9 @@ def _build_change_event(
         case events.ImportAnswersSaved():
             is_in_effect = set(with_saved_answers(directory.import_answers, change)) == set(directory.import_answers)
             return None if is_in_effect else change
+        case events.RowsLeftOut():
+            _require_term_not_closed(state, change.term)
+            return change  # only the history has the earlier rows, so the sender compares them
         case events.MailPositionSaved():
             _check_mail_position(directory, change, now_us)
             return change  # even an equal position is logged, because it renews the lease

@@ -1,5 +1,6 @@
 """The events of the directory. A client proposes each `DirectoryChange` in a `ChangeDirectory` command."""
 
+from itertools import starmap
 from typing import Any, Final, NamedTuple, get_args
 
 from projections.rooms.directory.format_levels import (
@@ -12,6 +13,7 @@ from projections.rooms.directory.format_levels import (
     TABLES_LEVEL,
 )
 from projections.rooms.directory.grants import Grant
+from projections.rooms.directory.left_out_rows import LeftOutRow, Remark
 from projections.rooms.domain.event_declarations import event_type, stored_fields
 
 
@@ -127,6 +129,33 @@ class ImportAnswersSaved(NamedTuple):
     week_numbers: str = ""
 
 
+@event_type(levels=(SEVENTH_LEVEL,))
+class RowsLeftOut(NamedTuple):
+    """An import left out these rows of a faculty's list, and `omitted_count` more. No decision depends on it.
+
+    It replaces the list's earlier rows. A term's own export is a list apart. Each row is a plain tuple when it is read
+    from the log.
+    """
+
+    term: str
+    faculty_id: int
+    list_name: str = ""
+    rows: tuple[LeftOutRow, ...] = ()
+    omitted_count: int = 0
+    is_own_export: bool = False
+
+    @property
+    def faculty_ids(self) -> tuple[int, ...]:
+        """The faculties for which its sender must be allowed to import."""
+        return tuple(sorted({self.faculty_id, *(row[0] for row in self.rows if row[0])}))
+
+    def with_named_rows(self) -> RowsLeftOut:
+        rows = []
+        for row in starmap(LeftOutRow, self.rows):
+            rows.append(row._replace(remarks=tuple(starmap(Remark, row.remarks))))
+        return self._replace(rows=tuple(rows))
+
+
 @event_type(levels=(MOMENTS_LEVEL,))
 class MailPositionSaved(NamedTuple):
     """The web interface `sender` has got this far with the mail about the events `first_seq` to `last_seq`.
@@ -221,6 +250,7 @@ DirectoryChange = (
     | TimeZoneChosen
     | ImportStarted
     | ImportAnswersSaved
+    | RowsLeftOut
     | MailPositionSaved
     | RolesAssigned
     | PersonRemoved

@@ -9,10 +9,12 @@ from projections.rooms.domain.meeting_times import hour_texts
 from projections.rooms.domain.moment import Moment
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.overview import Overview
+lazy from ops.services.imports.left_out_rows import list_left_out_entries
 lazy from ops.services.imports.question_summaries import QuestionDescriber
 lazy from ops.services.imports.questions import coming_rooms, open_questions
 
 ROW_NOT_APPLIED: Final = "row_not_applied"
+ROW_LEFT_OUT: Final = "row_left_out"
 
 
 def question_rows(
@@ -41,3 +43,12 @@ def question_rows(
             "transaction": booking.transaction_id,
             "detail": describer.describe_in_one_line(asked),
         }
+
+
+def left_out_rows(
+    history: RequestHistory, overview: Overview, faculty_id: int | None, translate: Translations
+) -> Iterator[dict[str, Any]]:
+    for entry in list_left_out_entries(history, overview.term, overview.today, translate):
+        if faculty_id in (None, entry.faculty):
+            detail = f"{entry.times}. {entry.reason}" if entry.times else entry.reason
+            yield {"kind": ROW_LEFT_OUT, "section": entry.name, "faculty_id": entry.faculty, "detail": detail}

@@ -13,7 +13,7 @@ from nodes.rooms.configured_machine import configured_calendars
 from ops.commands.log.options import at_option, log_options
 from ops.commands.log.queries import listed_history
 from ops.commands.rooms.listings.import_status import print_import_lines
-from ops.commands.rooms.listings.question_rows import ROW_NOT_APPLIED, question_rows
+from ops.commands.rooms.listings.question_rows import ROW_LEFT_OUT, ROW_NOT_APPLIED, left_out_rows, question_rows
 from ops.commands.rooms.options.default_term import default_term, find_config_for_log
 from ops.commands.rooms.options.known_faculty import require_known_faculty
 from ops.commands.terminal.options import NAME
@@ -77,7 +77,8 @@ def today(
     `aulario dismiss`. If several terms are in progress, each is listed, and JSON, CSV and XLSX have the field "term".
     Without --term, the years are added if they have rows, and so is the next term while none is in progress.
 
-    Rows that an import did not apply are listed with both values. Decide about them with `aulario settle`.
+    Rows that an import did not apply are listed with both values. Decide about them with `aulario settle`. Rows
+    that it left out, such as unclear ones, are listed with their cause until a later import settles them.
 
     Pending requests of all terms follow, earliest deadline first. Answer them with `aulario approve` and `aulario
     reject`. They add the fields "term", "request", "owner" and "deadline".
@@ -200,6 +201,7 @@ def _pending_decision_rows(
         else:  # the table only counts this row, and the search for a swap is slow
             yield {"kind": section.kind}
     yield from (empty | row for row in question_rows(history, overview, faculty_id, translate))
+    yield from (empty | row for row in left_out_rows(history, overview, faculty_id, translate))
     for closure in overview.pending.closures:
         common_fields = (
             empty | _date_range_fields(closure.when, overview.today) | {"detail": closure_in_words(closure, translate)}
@@ -263,9 +265,10 @@ def _print_pending_decisions(rows: list[Mapping[str, Any]], limit: int | None, t
         if kind == PENDING_REQUEST:
             click.echo(f"\n{format_count(len(kind_rows), 'pending request')}; see aulario approve and aulario reject")
             print_table(kind_rows[:limit], ("request", "deadline", "owner", "section", "room", "detail"))
-        elif kind == ROW_NOT_APPLIED:
+        elif kind in (ROW_NOT_APPLIED, ROW_LEFT_OUT):
             title = translate(f"today.kinds.{kind}", count=len(kind_rows))
-            click.echo(f"\n{len(kind_rows)} {title}; see aulario settle")
+            remedy = "see aulario settle" if kind == ROW_NOT_APPLIED else "correct the list and import it again"
+            click.echo(f"\n{len(kind_rows)} {title}; {remedy}")
             print_table(kind_rows[:limit], ("section", "detail"))
         else:
             click.echo(f"\n{len(kind_rows)} {translate(f'today.kinds.{kind}', count=len(kind_rows))}")

@@ -5,8 +5,11 @@ from typing import Annotated, Final
 from msgspec import Meta, Struct
 
 from es.name_validation import ID_MAX
+from ops.config.time_zone import today
+from ops.services.imports.left_out_rows import LeftOutEntry, list_left_out_entries
 from ops.services.imports.question_records import QuestionRecord, list_question_records
 from ops.services.json_types import Input
+from ops.text.translations import get_translations
 from ops.web.api.endpoints import Endpoint
 from ops.web.api.handler_context import Call
 from ops.web.api.problems import not_found_error
@@ -21,6 +24,7 @@ class QuestionFilters(Input):
 class TermQuestions(Struct):
     term: str
     questions: list[QuestionRecord]
+    left_out: list[LeftOutEntry]
 
 
 async def list_questions(call: Call, parameters: QuestionFilters) -> TermQuestions:
@@ -32,7 +36,13 @@ async def list_questions(call: Call, parameters: QuestionFilters) -> TermQuestio
     term = api.term(parameters.term)
     if parameters.faculty not in (None, *api.config.faculty_names()):
         raise not_found_error("faculty", parameters.faculty)
-    return TermQuestions(term, list_question_records(api.history, term, parameters.faculty, call.person.reader))
+    reader = call.person.reader
+    entries = list_left_out_entries(api.history, term, today(), get_translations("en"), reader)
+    return TermQuestions(
+        term,
+        list_question_records(api.history, term, parameters.faculty, reader),
+        [entry for entry in entries if parameters.faculty in (None, entry.faculty)],
+    )
 
 
 ENDPOINTS: Final = (Endpoint("GET", "/questions", list_questions, errors=(404,)),)

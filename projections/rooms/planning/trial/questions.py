@@ -110,7 +110,7 @@ class _QuestionFinder:
         digests = " ".join(sorted(set(map(row_digest, rows))))
         listed = tuple(_shown_values(row, _SHOWN_FIELDS) for row in rows[:_LISTED_ROWS_MAX])
         first = self._rows[indexes[0]]
-        question = Question(_cause_of(first), ((WHOLE_ROWS, digests),), listed=listed, violation=_violation_of(first))
+        question = Question(cause_of(first), ((WHOLE_ROWS, digests),), listed=listed, violation=_violation_of(first))
         return question._replace(unbooked=self._comparison.unbooked_sections(rows)[:_LISTED_ROWS_MAX])
 
 
@@ -134,7 +134,7 @@ def _question_about_fields(listed: ListRow, fields: Sequence[str], row: PreviewR
     values = listed_values(listed)
     digests = [(field, field_digest(field, values)) for field in sorted(fields)]
     return Question(
-        _cause_of(row),
+        cause_of(row),
         tuple(pair for pair in digests if not is_personal_field(pair[0])),
         tuple(pair for pair in digests if is_personal_field(pair[0])),
         (_shown_values(listed, fields),),
@@ -142,7 +142,7 @@ def _question_about_fields(listed: ListRow, fields: Sequence[str], row: PreviewR
     )
 
 
-def _cause_of(row: PreviewRow) -> str:
+def cause_of(row: PreviewRow) -> str:
     return NO_FREE_ROOM if row.conflict is None else row.conflict.value
 
 

@@ -10,8 +10,10 @@ from projections.rooms.directory.events import (
     KeyRevoked,
     LinkRedeemed,
     MailPositionSaved,
+    RowsLeftOut,
 )
 from projections.rooms.directory.grants import TOKEN
+from projections.rooms.directory.left_out_rows import LeftOutRow, Remark
 from tests.unit.rooms.directory.office import TERM, grant, hash_of
 
 ANA = grant("Ana", "faculty:1", expires_us=9_000_000)
@@ -28,6 +30,9 @@ CHANGES = (
 
 
 ANSWERS = ImportAnswersSaved("header", (1, 2), "", (("Type", "p", "lab"),))
+
+UNCLEAR_ROW = LeftOutRow(1, "Art 1", "T 8-10", remarks=(Remark("unclear_day", ("T", "Tu / Th")),))
+LEFT_OUT = RowsLeftOut(TERM, 1, "evening", (UNCLEAR_ROW, LeftOutRow(0, "Law 1", "Mo 8-10", True, "released")), 3, True)
 
 
 LEASE_US = 300_000_000

@@ -131,6 +131,8 @@ class ImportView:
         describe = partial(diagnostic_in_words, translate=translate)
         column_form = build_column_form(parsed_file.column_table.by_priority, REQUEST_FILES, translate)
         has_answers = parsed_file.answers_to_save or (job.options.answers and preview and preview.questions)
+        updates_today = preview and (preview.questions or job.left_out_records(self._follower.history, preview))
+        changes_bookings = bool(pending or withdrawn or (preview and preview.moves))
         reason = refusal.reason if (refusal := job.term_refusal) else None
         return {
             "counts": report.counts_by_kind,
@@ -139,7 +141,8 @@ class ImportView:
             "other_list_notes": other_list_notes(preview, self._translate) if preview else [],
             "pending": pending,
             "withdrawn": withdrawn,
-            "has_effect": preview is not None and bool(pending or withdrawn or preview.moves or has_answers),
+            "has_effect": preview is not None and bool(changes_bookings or has_answers or updates_today),
+            "only_updates_today": bool(updates_today and not changes_bookings),
             "may_replace": preview is None or may_change_bookings(actor_of(self._person), preview),
             "offers_release": job.options.releases_missing or report.would_releasing_matter,
             "may_release": all(
