@@ -17,7 +17,7 @@ from projections.rooms.queries.denial_trace import DenialTrace, namesakes, secti
 from projections.rooms.queries.effects import without_ended_meetings
 from projections.rooms.queries.import_changes import section_keys_by_kind
 from projections.rooms.queries.personal_bookings import PersonalBooking, is_shown_to_instructors
-from projections.rooms.queries.replaced_meetings import changed_meetings
+from projections.rooms.queries.replaced_meetings import changed_meetings, count_meetings, is_provisional
 
 NEW_BOOKING_EVENTS: Final = frozenset(("Confirmed", "Denied"))
 
@@ -45,8 +45,12 @@ def may_concern_instructors(history: RequestHistory, step: BookingStep) -> bool:
         return history.is_published(after.term.name, step.seq)
     if not (before.requirements.instructors or after.requirements.instructors):
         return False
-    # An import may move a class that it has only just booked.
-    return (is_shown_to_instructors(history, step) or _is_handover(history, step)) and not _was_made_with(before, step)
+    return is_shown_to_instructors(history, step) or _is_handover(history, step)
+
+
+def is_part_of_new_booking(step: BookingStep, first_seq: int) -> bool:
+    """Return whether an import changes a booking that it has made since event `first_seq`, and so has not announced."""
+    return step.seq > step.after.answered_seq and _is_new_in_run(step.after, step, first_seq)
 
 
 class ChangedClasses:
@@ -55,8 +59,9 @@ class ChangedClasses:
     A class has the bookings that an origin links, and those of a section with a denied or released booking.
     """
 
-    def __init__(self, history: RequestHistory, last_seq: int) -> None:
+    def __init__(self, history: RequestHistory, first_seq: int, last_seq: int) -> None:
         self._history = history
+        self._first_seq = first_seq
         self._last_seq = last_seq
         self._steps: list[BookingStep] = []
         self._imported_steps: list[BookingStep] = []  # those of new bookings with instructors
@@ -65,6 +70,9 @@ class ChangedClasses:
         self._first_ended: dict[str, dict[Hashable, Booking]] = {}  # by term and section
 
     def add(self, step: BookingStep) -> None:
+        is_withdrawal = step.after.is_undone and not step.before.is_undone
+        if is_part_of_new_booking(step, self._first_seq) and not is_withdrawal:
+            return
         if _adds_first_accounts(step):
             self._first_accounts.append(step)
             if not is_shown_to_instructors(self._history, step):
@@ -72,8 +80,10 @@ class ChangedClasses:
         booking = step.after
         event_type = self._history.event_type(step.seq)
         related = [] if event_type == "Corrected" and booking.confirmed_seq else self._related(booking)
-        earlier = (each for each in related if each.row < booking.row and not _was_made_with(each, step))
-        if event_type not in NEW_BOOKING_EVENTS or any(earlier):
+        earlier = (each for each in related if each.row < booking.row)
+        if event_type not in NEW_BOOKING_EVENTS or any(
+            not _is_new_in_run(each, step, self._first_seq) for each in earlier
+        ):
             self._join([booking, *related])
             self._steps.append(step)
         if event_type in NEW_BOOKING_EVENTS and step.import_id and booking.requirements.instructors:
@@ -90,12 +100,22 @@ class ChangedClasses:
         added_rows = {step.after.row for step in additions}
         denials = [each for bookings, _ in self._classes() for each in bookings if each.state == DENIED]
         # An interrupted import may have booked the replacements before this range.
-        released = [step.after for step in self._steps if step.kind == "Released" and step.import_id]
+        released = [step.after for step in self._steps if step.kind == "Released"]
         for booking in chain(namesakes(history, denials), history.successors_of(released)):
             if 0 < booking.answered_seq <= self._last_seq:
                 self._join([booking, *self._related(booking)])
+        changes = []
+        views = defaultdict[tuple[str, str], list[BookingStep]](list)
         for bookings, steps in self._classes():
-            yield from _compare_class(history, bookings, steps, now, added_rows)
+            for comparison in _comparisons(history, bookings, steps, now, added_rows):
+                changes += comparison.run()
+                for view in comparison.views:
+                    views[comparison.account, view.after.full_name].append(view)
+        # Parallel groups can exchange their rooms or times, which leaves their instructor's week as it was.
+        unchanged = {key for key, own in views.items() if len(own) > 1 and _have_same_meetings(own, now)}
+        for change in changes:
+            if not all((change.account, booking.full_name) in unchanged for booking in change.change):
+                yield change
 
     def _classes(self) -> Iterator[tuple[list[Booking], list[BookingStep]]]:
         steps = defaultdict[int, list[BookingStep]](list)
@@ -184,9 +204,15 @@ def _had_instructors(booking: Booking, seq: int) -> bool:
     return any(booking.at(each).requirements.instructors for each in seqs)
 
 
-def _compare_class(
+def _have_same_meetings(views: Sequence[BookingStep], now: Moment) -> bool:
+    """Return whether these bookings together have the same coming meetings, in the same rooms, before and after."""
+    return count_meetings((view.before for view in views), now) == count_meetings((view.after for view in views), now)
+
+
+def _comparisons(
     history: RequestHistory, bookings: list[Booking], steps: list[BookingStep], now: Moment, added_rows: set[int]
-) -> Iterator[ClassChange]:
+) -> Iterator[_Comparison]:
+    """Yield a comparison for each instructor of a class."""
     start = steps[0].seq - 1
     successions = _successions(bookings)
     # A new booking is news if it extends, replaces or brings back a class, unless a list only names its first accounts.
@@ -213,28 +239,42 @@ def _compare_class(
             changes[account].append(BookingStep(_view(old, account, old_rows), _view(new, account, new_rows)))
     for account, own_changes in changes.items():
         if others := [step for step in causes if owner_of(step.person or "") != account]:
-            comparison = _Comparison(history, account, others, now, replaced_rows, added_rows)
-            yield from comparison.run(own_changes, old_rows - new_rows, new_rows - old_rows)
+            yield _Comparison(
+                history,
+                account,
+                views=own_changes,
+                causes=others,
+                now=now,
+                ended_rows=old_rows - new_rows,
+                new_rows=new_rows - old_rows,
+                replaced_rows=replaced_rows,
+                added_rows=added_rows,
+            )
 
 
 class _Comparison(NamedTuple):
     """Compare one instructor's coming meetings in one class. `replaced_rows` go on in other bookings.
 
-    `added_rows` are further parts of a section that already had instructors.
+    `views` has the instructor's view of each booking before and after. `added_rows` are further parts of a section
+    that already had instructors.
     """
 
     history: RequestHistory
     account: str
+    views: list[BookingStep]
     causes: list[BookingStep]
     now: Moment
+    ended_rows: set[int]
+    new_rows: set[int]
     replaced_rows: set[int]
     added_rows: set[int]
 
-    def run(self, changes: Sequence[BookingStep], ended_rows: set[int], new_rows: set[int]) -> Iterator[ClassChange]:
-        account, causes = self.account, self.causes
+    def run(self) -> Iterator[ClassChange]:
+        account, causes, changes = self.account, self.causes, self.views
+        ended_rows, new_rows = self.ended_rows, self.new_rows
         ended = [each for each in changes if each.after.row in ended_rows and self._meetings(each.before)]
         new = [each for each in changes if each.after.row in new_rows and self._meetings(each.after)]
-        if ended:  # after an interruption, the replacements are already in force
+        if ended:  # a replacement of several bookings is in force once the first of them is released
             continued = (each for each in changes if each.after.row not in new_rows and each.after.state == CONFIRMED)
             for step in continued:
                 if any(old.row in ended_rows for old in step.after.replaced_bookings):
@@ -252,7 +292,7 @@ class _Comparison(NamedTuple):
                 yield ClassChange(account, change, causes, NEVER if is_reinstated else self._meetings(after))
         for before, after in changes:
             own = [step for step in causes if step.after.row == after.row]
-            if own and after.row not in ended_rows and after.row not in new_rows:
+            if own and after.row not in ended_rows and after.row not in new_rows and not is_provisional(after):
                 yield self._with_handover(BookingStep(before.at(own[0].seq - 1), after), own)
 
     def _with_handover(self, change: BookingStep, causes: list[BookingStep]) -> ClassChange:
@@ -276,7 +316,7 @@ class _Comparison(NamedTuple):
 
 
 def _rows_in_force(bookings: Sequence[Booking]) -> set[int]:
-    rows = {booking.row for booking in bookings if booking.state == CONFIRMED}
+    rows = {booking.row for booking in bookings if booking.state == CONFIRMED and not is_provisional(booking)}
     if any(each.state == DENIED and each.seq <= (each.term.last_seq or each.seq) for each in bookings):
         rows |= DenialTrace(bookings).open_rows
     return rows
@@ -284,7 +324,8 @@ def _rows_in_force(bookings: Sequence[Booking]) -> set[int]:
 
 def _view(booking: Booking, account: str, rows_in_force: set[int]) -> PersonalBooking:
     # A released booking knows which meetings it keeps.
-    return PersonalBooking(booking, account, NEVER if booking.row in rows_in_force or booking.confirmed_seq else ALWAYS)
+    has_meetings = booking.row in rows_in_force or (booking.confirmed_seq and booking.state != CONFIRMED)
+    return PersonalBooking(booking, account, NEVER if has_meetings else ALWAYS)
 
 
 def _successions(bookings: Sequence[Booking]) -> list[tuple[Booking, Booking]]:
@@ -304,6 +345,11 @@ def _import_of(booking: Booking) -> str | None:
 
 def _was_made_with(booking: Booking, step: BookingStep) -> bool:
     return step.import_id is not None and step.import_id == _import_of(booking)
+
+
+def _is_new_in_run(booking: Booking, step: BookingStep, first_seq: int) -> bool:
+    # A list that is sent again keeps its import id, but the earlier run's notices may have been sent by then.
+    return booking.history.answered[booking.row] >= first_seq and _was_made_with(booking, step)
 
 
 def _is_handover(history: RequestHistory, step: BookingStep) -> bool:

@@ -5,7 +5,7 @@ the range's last event, so any web interface can continue the mail of another.
 """
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Hashable, Iterable, Iterator
 from itertools import chain
 from typing import Final, NamedTuple
 
@@ -22,12 +22,14 @@ from projections.rooms.queries.class_changes import (
     NEW_BOOKING_EVENTS,
     ChangedClasses,
     ClassChange,
+    is_part_of_new_booking,
     join_groups,
     may_concern_instructors,
 )
 from projections.rooms.queries.effects import net_effect, without_ended_meetings
+from projections.rooms.queries.import_changes import section_keys_by_kind
 from projections.rooms.queries.personal_bookings import is_shown_to_instructors, limited_to, personal_step
-from projections.rooms.queries.replaced_meetings import changed_meetings
+from projections.rooms.queries.replaced_meetings import changed_meetings, is_provisional
 
 FACULTY_PREFIX: Final = "faculty:"
 OWNER_PREFIX: Final = "owner:"
@@ -67,7 +69,7 @@ def find_notices(history: RequestHistory, first_seq: int, last_seq: int) -> dict
     """Return the notices about the events `first_seq` to `last_seq`, by recipient in sorted order."""
     causes_by_booking = defaultdict[tuple[str, int], list[BookingStep]](list)
     faculty_causes = defaultdict[int, list[BookingStep]](list)
-    classes = ChangedClasses(history, last_seq)
+    classes = ChangedClasses(history, first_seq, last_seq)
     for seq in range(first_seq, last_seq + 1):
         for recipient, step in addressed_steps(history, seq):
             if recipient == _INSTRUCTORS:
@@ -82,7 +84,7 @@ def find_notices(history: RequestHistory, first_seq: int, last_seq: int) -> dict
     for (recipient, _), causes in causes_by_booking.items():
         if notice := _build_notice(causes, last_seq, now):
             notices[recipient].append(notice)
-    for notice in _build_faculty_notices(history, faculty_causes, last_seq):
+    for notice in _build_faculty_notices(history, faculty_causes, first_seq, last_seq):
         before, after = notice.change
         # A section that leaves a cross-listed class, or whose transfer is undone, returns to its own faculty.
         has_returned = len(after.names) < len(before.names) or after.row < before.row
@@ -100,7 +102,7 @@ def may_affect_notices(history: RequestHistory, seq: int) -> bool:
         return not history.is_completion(seq)
     if history.has_owner(seq) or (event_type in NEW_BOOKING_EVENTS and history.is_in_term_with_instructors(seq)):
         return True
-    return event_type == "Confirmed" and history.concerns_replacement(seq)
+    return event_type == "Confirmed" and history.has_origin(seq)
 
 
 def addressed_steps(history: RequestHistory, seq: int) -> Iterator[tuple[str, BookingStep]]:
@@ -122,8 +124,8 @@ def addressed_steps(history: RequestHistory, seq: int) -> Iterator[tuple[str, Bo
         if may_concern_instructors(history, step):
             yield _INSTRUCTORS, step
         is_new_request = event_type == "Reserved" and booking.is_pending_request
-        # The range must begin before a replacement gets its temporary room.
-        is_new_part = event_type == "Confirmed" and history.concerns_replacement(seq) and step.import_id
+        # An import's new booking may continue one that it releases, so the range must cover the whole run.
+        is_new_part = event_type == "Confirmed" and history.has_origin(seq) and step.import_id
         is_by_others = is_change and booking.confirmed_seq and _is_news_to_faculty(step)
         if is_new_request or is_new_part or is_by_others:
             yield f"{FACULTY_PREFIX}{booking.faculty_id}", step
@@ -141,19 +143,23 @@ def is_by_instructor(step: BookingStep) -> bool:
 
 
 def _build_faculty_notices(
-    history: RequestHistory, causes_by_row: dict[int, list[BookingStep]], last_seq: int
+    history: RequestHistory, causes_by_row: dict[int, list[BookingStep]], first_seq: int, last_seq: int
 ) -> Iterator[Notice]:
     """Yield a notice for each changed booking, but compare those that replace each other by their meetings."""
     now = history.moment(last_seq)
     groups = {row: {row} for row in causes_by_row}
-    steps = chain.from_iterable(causes_by_row.values())
+    steps = list(chain.from_iterable(causes_by_row.values()))
     former = [step.after for step in steps if step.kind == "Reinstated" or (step.kind == "Released" and step.import_id)]
     for booking in history.successors_of(former):
         if booking.number <= last_seq:
             join_groups(groups, [booking, *booking.replaced_bookings])
+    for bookings in _sections_booked_anew(history, steps) if former else ():
+        join_groups(groups, bookings)
+    news_by_row = {row: [step for step in own if _is_news(step, first_seq)] for row, own in causes_by_row.items()}
     for rows in (sorted(group) for row, group in groups.items() if row == min(group)):
-        # A replacement's temporary room is no news, nor is its withdrawal if another part gets no room.
-        existing = [row for row in rows if row in causes_by_row and causes_by_row[row][0].kind != "Confirmed"]
+        existing = [row for row in rows if news_by_row.get(row)]
+        if len(rows) > 1:  # a new part is only compared with the bookings that it replaces
+            existing = [row for row in existing if causes_by_row[row][0].kind != "Confirmed"]
         if existing and len(rows) > 1:
             causes = sorted((step for row in rows for step in causes_by_row.get(row, ())), key=lambda step: step.seq)
             ended, new = [], []
@@ -161,7 +167,8 @@ def _build_faculty_notices(
                 before = history.booking(row, causes[0].seq - 1)
                 after = history.booking(row, last_seq)
                 if after.state == CONFIRMED:
-                    new.append(BookingStep(before if before.confirmed_seq else limited_to(before, NEVER), after))
+                    is_known = before.confirmed_seq and not is_provisional(before)
+                    new.append(BookingStep(before if is_known else limited_to(before, NEVER), after))
                 elif before.state == CONFIRMED and row in existing:
                     ended.append(BookingStep(before, after))
             if ended and new:
@@ -169,7 +176,31 @@ def _build_faculty_notices(
                 for change in changed_meetings(ended, new, now):
                     yield Notice(CHANGED if change.after.state == CONFIRMED else CANCELLED, change, causes)
                 existing = [before.row for before, _ in new if before.state == CONFIRMED and before.row in existing]
-        yield from filter(None, (_build_notice(causes_by_row[row], last_seq, now) for row in existing))
+        yield from filter(None, (_build_notice(news_by_row[row], last_seq, now) for row in existing))
+
+
+def _is_news(step: BookingStep, first_seq: int) -> bool:
+    """A new booking is no news, nor is a replacement's temporary room, or its withdrawal if another part gets none."""
+    if step.kind == "Confirmed" or is_part_of_new_booking(step, first_seq):
+        return False
+    return not is_provisional(step.before.at(first_seq - 1))
+
+
+def _sections_booked_anew(history: RequestHistory, steps: Iterable[BookingStep]) -> Iterator[list[Booking]]:
+    """Yield the bookings of each section that one import or undo both releases and books.
+
+    No origin links them if the import took the section's row for a new one, as when it has become a lab.
+    """
+    steps_by_section = defaultdict[Hashable, list[BookingStep]](list)
+    for step in steps:
+        attribution = history.attribution(step.seq)
+        run_id = step.import_id or (attribution and attribution.undone_import_id)
+        if run_id and step.kind in ("Released", "Confirmed", "Reinstated"):
+            for key in section_keys_by_kind(step.after):
+                steps_by_section[run_id, key].append(step)
+    for own in steps_by_section.values():
+        if 0 < sum(step.kind == "Released" for step in own) < len(own):
+            yield [step.after for step in own]
 
 
 def _build_instructor_notice(history: RequestHistory, class_change: ClassChange, now: Moment) -> Notice | None:

@@ -1,15 +1,49 @@
 """Compare bookings with their replacements meeting by meeting, however they are divided or combined."""
 
-from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import product
 
 from projections.rooms.domain.effects import BookingState, effect_between
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.periods import NEVER, Times, union
+from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.history.booking import Booking, BookingStep
+from projections.rooms.history.columns import CONFIRMED
 from projections.rooms.queries.effects import without_ended_meetings
 from projections.rooms.queries.personal_bookings import limited_to
+
+
+def is_provisional(booking: Booking) -> bool:
+    """Return whether an import has made a booking, but has not yet released any of those that it replaces.
+
+    The class still meets as before, and the new booking may be in a temporary room, so notices wait for the release.
+    """
+    if booking.state != CONFIRMED or not (replaced := booking.replaced_bookings):
+        return False
+    former = [each for each in replaced if each.confirmed_seq]
+    if not former or not all(each.reported_state == CONFIRMED for each in former):
+        return False
+    # An undo that leaves the new booking alone, or a change by hand, makes it a booking like any other.
+    was_released = any(
+        step.kind == "Released" and step.seq > booking.number for old in former for step in old.timeline()
+    )
+    return not was_released and all(step.import_id for step in booking.timeline())
+
+
+def count_meetings(bookings: Iterable[Booking], now: Moment) -> Counter[tuple[str, Occurrence | Times, str | None]]:
+    """Count the coming meetings by section and time, and by section, time and room."""
+    counts = Counter[tuple[str, Occurrence | Times, str | None]]()
+    for booking in bookings:
+        state = without_ended_meetings(booking.to_state(), now)
+        times_by_room = {room.id: times for room, times in state.rooms_during(state.meetings).items()}
+        for room, times in [(None, state.meetings), *times_by_room.items()]:
+            # A term without dates has only weekly times.
+            meetings: Sequence[Occurrence | Times] = [times] if times else []
+            if state.calendar is not None:
+                meetings = state.dated_times(times).occurrences()
+            counts.update((booking.full_name, meeting, room) for meeting in meetings)
+    return counts
 
 
 def changed_meetings(ended: Sequence[BookingStep], new: Sequence[BookingStep], now: Moment) -> Iterator[BookingStep]:

@@ -2,6 +2,7 @@
 
 import re
 from collections import Counter
+from itertools import count
 from pathlib import Path
 
 import pytest
@@ -16,7 +17,7 @@ from projections.rooms.domain.requirements import Requirements
 from projections.rooms.queries.notices import addressed_steps, may_affect_notices
 from tests.laws.campus import OPENING_TIME, SEATS, TERM, opened_campus, run_command
 from tests.laws.laws import MAIL
-from tests.laws.memory_server import MemoryConnection
+from tests.laws.memory_server import MemoryConnection, crashing_after
 from tests.laws.timetable import read_timetable
 
 pytestmark = pytest.mark.slow
@@ -167,6 +168,60 @@ def test_release_after_an_interruption_is_no_cancellation(term):
     summaries = summarize(term.mail(seq, max(term.events)))
     assert summaries.keys() == {TO_ANA, TO_FACULTY}
     assert all("Thu Large Previously Thu Medium" in text and "Cancelled" not in text for text in summaries.values())
+
+
+@pytest.mark.parametrize("new_rows", [DIVIDED, (WHOLE, row("Bio"))], ids=["divided", "cross-listed"])
+def test_interrupted_import_announces_nothing_while_the_old_booking_is_in_force(term, new_rows):
+    term.send(WHOLE)
+    whole_run = term.send(*new_rows)
+    first_seq, last_seq = min(term.events), max(term.events)
+    [release_seq] = (seq for seq, kind in term.events.items() if kind == "Released")
+    assert {"Confirmed", "Corrected"} <= set(term.events.values())  # a part waits in a temporary room
+    for seq in range(first_seq, release_seq):
+        assert term.mail(first_seq, seq) == {}
+        assert term.mail(seq + 1, last_seq) == whole_run
+
+
+def test_room_that_an_interrupted_import_has_announced_is_corrected(term):
+    term.send(WHOLE)
+    term.send(*DIVIDED)
+    [release_seq] = (seq for seq, kind in term.events.items() if kind == "Released")
+    assert "Tue Small Previously Tue Medium" in summarize(term.mail(min(term.events), release_seq))[TO_ANA]
+    assert summarize(term.mail(release_seq + 1, max(term.events))) == to_both("Tue Medium Small")
+
+
+def test_undo_of_an_interrupted_replacement_sends_no_mail(term):
+    term.send(WHOLE)
+    for call_count in count(1):
+        with crashing_after(call_count):
+            term.send(*DIVIDED)
+        if len(list(term.campus.history.bookings(TERM))) > 1:
+            break
+    assert term.run("undo-import") == {}
+    assert "Released" in term.events.values()
+
+
+def test_parallel_groups_that_exchange_rooms_are_no_news_to_their_instructor(term):
+    term.send(WHOLE, row(room="Large"), row("Bio", "Mo 8-10"), row("Chem", "Mo 8-10", "Large"))
+    first_seq = term.campus.history.seq + 1
+    assert run_command("room", "swap", "Medium", "Large", "--reason", "test").status == 0
+    mail = term.mail(first_seq, term.campus.history.seq)
+    assert [name in mail[TO_ANA] for name in ("Art", "Bio", "Chem")] == [False, True, True]
+    assert "Art" in mail[TO_FACULTY]
+
+
+@pytest.mark.parametrize("account", [ANA, ""])
+def test_class_that_becomes_a_lab_is_not_cancelled(term, account):
+    def send(hours, labs):
+        rows = f"Faculty,Course,Section,Hours,accounts,Labs\n1,Art,01,{hours},{account},{labs}"
+        Path("list.csv").write_text(rows)
+        return term.run("import", "list.csv", "--release-missing")
+
+    send("Tu 8-10", 0)
+    mail = send("We 8-10", 1)
+    assert "Cancelled" not in mail[TO_FACULTY]
+    assert "Where: Lab\nPreviously: Tue" in mail[TO_FACULTY]
+    assert summarize(term.run("undo-import"))[TO_FACULTY] == "Tue Small Previously Wed"
 
 
 def test_reversed_replacement_sends_no_mail(term, monkeypatch):
