@@ -146,6 +146,14 @@ class Sender:
             self._loaded_keys[key] = security_of(self.config, key, self._allow_list)
         return self._loaded_keys[key]
 
+    def has_key_for_faculty(self, faculty_id: int) -> bool:
+        """Return whether this machine has the operator's key or the faculty's own."""
+        try:
+            self.security(self.caller.operator or principals.faculty(faculty_id))
+        except KeysError:
+            return False
+        return True
+
     def security_for_servers(self, role: Principal) -> CurveSecurity | NoSecurity:
         """Like `security`, but also require the public key of at least one server."""
         return self._security_for_peers(role, [principals.server(server.name) for server in self.config.servers])

@@ -1,7 +1,7 @@
 """Import a list: plan it, send it, and plan the remaining rows again when rooms were taken in the meantime."""
 
 import itertools
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from decimal import Decimal
 from functools import partial
@@ -73,6 +73,7 @@ class ListImport:
 
     - `whole_term`: whether it also applies to the days that are over. A term that has ended requires it
     - `bypasses_faculties`: False if the requests go through faculty processes, so that the term's rules apply
+    - `has_faculty_key`: whether the sender has a key that may change a faculty's bookings
     - `preview`: the result of `plan`; nothing can be sent without one
     - `mismatches`: the results that differ from the preview, each with its cause
     - `was_outdated`: whether another import changed the term between the preview and the start of this one
@@ -88,6 +89,7 @@ class ListImport:
     options: ImportOptions
     whole_term: bool = False
     bypasses_faculties: bool = True
+    has_faculty_key: Callable[[int], bool] = lambda _faculty_id: True
     preview: ListPreview | None = None
     submission: BulkSubmission | None = None
     mismatches: list[tuple[PreviewMismatch, MismatchCause]] = field(default_factory=list)
@@ -290,6 +292,9 @@ class ListImport:
         # The plan must know what has been sent so far.
         receipt = None if self.submission is None else self.submission.last_receipt
         history = self.log.query_after(self._read_term, receipt)
+        # A sender who has only programs' keys can still send an unchanged list.
+        unseated = {key: times for key, times in history.unseated.items() if self.has_faculty_key(key[0])}
+        history = history._replace(unseated=unseated)
         unclear_sections = unreadable_row_sections(self.parsed_file)
         context = ListContext(
             history,
@@ -300,7 +305,6 @@ class ListImport:
             releasable=self._releasable_ids,
             exported=self.parsed_file.exported,
             roomless_sections=self.parsed_file.roomless_sections,
-            continued_id=self._continued_id(history.continuable, options) if history.unseated else "",
             books_around_dates=True,
         )
 

@@ -253,7 +253,7 @@ def read_import_history(history: RequestHistory, term: str) -> ImportHistory:
         for room in booking.proposed_room_ids
     }
     cancelled_dates = {booking.answered_seq: _cancelled_dates(booking) for booking in revised}
-    unseated = read_unseated_meetings(history, term, set(continuable.values()), room_sources)
+    unseated = read_unseated_meetings(history, term, room_sources)
     return ImportHistory(
         withdrawn,
         dismissed,
@@ -265,10 +265,11 @@ def read_import_history(history: RequestHistory, term: str) -> ImportHistory:
         over_capacity,
         room_sources,
         cancelled_dates,
-        unseated,
+        unseated.waiting,
         void_answers={booking.answered_seq for booking in revised if is_answer_void(booking)},
         edited={booking.answered_seq for booking in revised if is_edited_replacement(booking)},
         last_states=last_states,
+        released_meetings=unseated.released,
         requested_rooms=read_requested_rooms(history, term),
     )
 

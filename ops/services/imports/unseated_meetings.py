@@ -1,60 +1,49 @@
-"""Find the meetings that an interrupted import changed, and may not have seated.
+"""Find the meetings that lack a room or seats, and whether a person chose that.
 
-Their rows are unchanged when the list is sent again, so only the history shows them. The log does not record whether an
-import finished. A finished one left no meeting that a free room could seat, however, so seating its meetings again
-changes nothing, unless a room has become free since.
+An import seats the others once a room is free, although their rows are unchanged. That also completes the work of an
+interrupted import.
 """
 
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
+from typing import NamedTuple
 
-from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
-from projections.rooms.domain.placements import times_in_room
-from projections.rooms.history.booking import Booking
+from ops.services.imports.edit_history import is_by_import, is_edit
+from ops.text.reasons import IMPORT_UNDONE
+from projections.rooms.domain.periods import NEVER, Times, union
+from projections.rooms.domain.placements import whole_meetings
+from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.columns import CONFIRMED
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.term_bookings import MeetingsByBooking, RoomSources
 from projections.rooms.planning.trial.seating import meetings_to_seat
 
 
+class UnseatedMeetings(NamedTuple):
+    """The meetings that are `waiting` for a room or a larger one, and those whose room a person has `released`."""
+
+    waiting: MeetingsByBooking
+    released: MeetingsByBooking
+
+
 def read_unseated_meetings(
-    history: RequestHistory, term: str, import_ids: Collection[str], room_sources: Mapping[int, RoomSources]
-) -> dict[str, MeetingsByBooking]:
-    """Return the meetings that each of these imports may have left without a room or seats."""
-    unseated: dict[str, MeetingsByBooking] = {}
-    for booking in history.revised_bookings(term) if import_ids else ():
-        # Skip bookings that were corrected after the import, because a small room may then be deliberate.
-        import_id = _import_id(history, _last_change_seq(booking))
-        if import_id in import_ids and (times := _unseated_times(history, booking, import_id)):
-            if _import_id(history, booking.number) == import_id:  # a small room that it took over was chosen
-                chosen = room_sources.get(booking.answered_seq, RoomSources()).by_hand
-                times -= union(map(booking.times_in, chosen))
-            unseated.setdefault(import_id, {})[booking.key] = times
-    for import_id, bookings in unseated.items():
-        last_seq = max(seq for seq, each in history.attributed_events() if each.import_id == import_id)
-        vacated = _times_vacated_after(history, term, last_seq)
-        unseated[import_id] = {key: times - vacated for key, times in bookings.items()}
-    return unseated
-
-
-def _last_change_seq(booking: Booking) -> int:
-    changes = (seq for seq in reversed(booking.revision_seqs) if not booking.step_at(seq).changes_only_question)
-    return next(changes, booking.revision_seqs[-1])
-
-
-def _import_id(history: RequestHistory, seq: int) -> str:
-    attribution = history.attribution(seq)
-    return attribution.import_id if attribution else ""
-
-
-def _unseated_times(history: RequestHistory, booking: Booking, import_id: str) -> Times:
-    if booking.state != CONFIRMED or not _may_lack_seats(booking):
-        return NEVER
-    first_seq = min(seq for seq in booking.revision_seqs if _import_id(history, seq) == import_id)
-    return meetings_to_seat(booking.at(first_seq - 1).to_state(), booking.to_state())
+    history: RequestHistory, term: str, room_sources: Mapping[int, RoomSources]
+) -> UnseatedMeetings:
+    waiting_by_key, released_by_key = {}, {}
+    for booking in history.revised_bookings(term):
+        if booking.state != CONFIRMED or not _may_lack_seats(booking):
+            continue
+        chosen_rooms = room_sources.get(booking.answered_seq, RoomSources()).by_hand
+        roomless = booking.unplaced_times
+        released = _released_times(booking) if roomless else NEVER
+        if released:
+            released_by_key[booking.key] = released
+        if waiting := (roomless | _times_left_to_imports(booking, chosen_rooms)) - released:
+            waiting_by_key[booking.key] = waiting
+    return UnseatedMeetings(waiting_by_key, released_by_key)
 
 
 def _may_lack_seats(booking: Booking) -> bool:
-    """This quick test ignores dates. It spares a repeated list the exact one for most of its changed classes."""
+    """This quick test ignores dates. It spares most changed classes the exact one."""
     requirements = booking.requirements
     if requirements.headcount or booking.unplaced_times:
         return True
@@ -63,16 +52,37 @@ def _may_lack_seats(booking: Booking) -> bool:
     return any(0 < rooms[room].seats < highest for room, _, _ in booking.placements)
 
 
-def _times_vacated_after(history: RequestHistory, term: str, seq: int) -> Times:
-    """Return the times at which a room may have become free after an event."""
-    rooms = history.terms[term]
-    has_new_closures = any(change.seq > seq for change in rooms.closure_changes)
-    if has_new_closures or rooms.catalog_at(seq) != rooms.catalog:
-        return ALWAYS
-    vacated = NEVER
-    for booking in map(history.booking, history.rows_changed_after(seq)):
-        if booking.term is rooms and booking.number <= seq:
-            kept = () if booking.ended_seq else booking.placements
-            for room, times, _ in booking.at(seq).placements:
-                vacated |= times - times_in_room(kept, room)
-    return vacated
+def _released_times(booking: Booking) -> Times:
+    """Return the meetings that have had no room since a person took it."""
+    released = NEVER
+    for step in filter(is_edit, map(booking.step_at, booking.correction_seqs)):
+        placed_before = Times.of(step.before.hours) - step.before.unplaced_times
+        released = (released | placed_before) & step.after.unplaced_times
+    # A meeting that a list has given other hours since is another meeting.
+    roomless = booking.unplaced_times
+    return roomless - whole_meetings(booking.hours, roomless - released)
+
+
+def _times_left_to_imports(booking: Booking, chosen_rooms: frozenset[int]) -> Times:
+    """Return the meetings that an import had to seat, unless they were seated or a person has moved them since."""
+    own_import_id = booking.step_at(booking.answered_seq).import_id
+    waiting = NEVER
+    for step in map(booking.step_at, booking.correction_seqs):
+        if step.reason == IMPORT_UNDONE or not _may_lack_seats(step.after):
+            waiting = NEVER
+        elif is_by_import(step):
+            waiting |= meetings_to_seat(step.before.to_state(), step.after.to_state())
+            if step.import_id == own_import_id:  # a small room that it took over from a predecessor was chosen
+                waiting -= union(map(step.after.times_in, chosen_rooms))
+        elif is_edit(step):
+            waiting -= _times_with_other_rooms(step)
+    return whole_meetings(booking.hours, waiting)
+
+
+def _times_with_other_rooms(step: BookingStep) -> Times:
+    """Return the meetings that have gained or lost a room. Cancelled ones do not count."""
+    before, after = step
+    rooms = {room for room, _, _ in (*before.placements, *after.placements)}
+    gained = union(after.times_in(room) - before.times_in(room) for room in rooms)
+    lost = union(before.times_in(room) - after.times_in(room) for room in rooms)
+    return (gained | lost) & Times.of(after.hours)

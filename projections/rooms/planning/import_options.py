@@ -72,7 +72,6 @@ class ListContext(NamedTuple):
     exported: If the list is an export of this term, the keys of the bookings that stay as they are. A request with
         such a key is unchanged.
     roomless_sections: The list covers these sections, but not the rest of their faculties, even if they are `unclear`.
-    continued_id: The id of the import that this one continues. It matters only if that is in `history.unseated`.
     books_around_dates: Whether the sender sends `PreviewRow.elsewhere` and `Amendment.unplaced`, so that rows may get
         nearly free rooms.
     """
@@ -85,5 +84,4 @@ class ListContext(NamedTuple):
     releasable: Collection[str] | None = None
     exported: Collection[tuple[int, str]] | None = None
     roomless_sections: Collection[RoomlessSection] = frozenset()
-    continued_id: str = ""
     books_around_dates: bool = False

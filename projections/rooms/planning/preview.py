@@ -217,7 +217,7 @@ class ImportPreview:
             dry_run.release(booking.transaction_id, booking.faculty_id)
         # What remains of a cross-listed class is tried like a row, although the list has none for it.
         remainders = {index: preparer.prepare(index, row) for index, row in enumerate(comparison.remainders, len(rows))}
-        booking_changes = BookingChanges(dry_run, term, options, rows | remainders, comparison)
+        booking_changes = BookingChanges(dry_run, term, options, rows | remainders, comparison, context.history)
         changes = booking_changes.apply(context.books_around_dates)
         rows = {index: changes.rows[index] for index in rows}
         preview = preview._replace(steps=changes.steps)

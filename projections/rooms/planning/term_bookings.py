@@ -25,7 +25,7 @@ from projections.rooms.state.write_model import WriteModel
 Outcomes: TypeAlias = Sequence[tuple[TransactionKey, TransactionOutcome]]
 """The result of `WriteModel.outcomes_in`, which is too slow to repeat for a large term."""
 
-MeetingsByBooking: TypeAlias = dict[tuple[int, str], Times]
+MeetingsByBooking: TypeAlias = Mapping[tuple[int, str], Times]
 """Some times of each booking, by faculty id and transaction id."""
 
 
@@ -58,9 +58,10 @@ class ImportHistory(NamedTuple):
     - `over_capacity`: the faculty id, transaction id and room of each booking that was knowingly given too few seats
     - `room_sources`: how the corrected bookings got their rooms. For these, it takes precedence over `moved`
     - `cancelled_dates`: the moved and dated meetings that were cancelled by hand
-    - `unseated`: by id, the meetings that each continuable import may have been interrupted before seating
+    - `unseated`: the meetings that may be waiting for a room, or for a larger one
     - `void_answers`: they were edited after someone had answered that the list's values are to be used
     - `edited`: they replace other bookings, and someone has changed them since their import
+    - `released_meetings`: the meetings whose room a person has released. An import leaves them without one
     - `requested_rooms`: the positions of the rooms that a person asked for by name when booking
     - `last_states`: how the bookings that an import released as missing were before, unless they cannot have had edits
     """
@@ -75,10 +76,11 @@ class ImportHistory(NamedTuple):
     over_capacity: Collection[tuple[int, str, str]] = frozenset()
     room_sources: Mapping[int, RoomSources] = frozendict()
     cancelled_dates: Mapping[int, Collection[Occurrence]] = frozendict()
-    unseated: Mapping[str, MeetingsByBooking] = frozendict()
+    unseated: MeetingsByBooking = frozendict()
     void_answers: Collection[int] = frozenset()
     edited: Collection[int] = frozenset()
     last_states: Mapping[int, BookingState] = frozendict()
+    released_meetings: MeetingsByBooking = frozendict()
     requested_rooms: Mapping[int, Collection[int]] = frozendict()
 
 
@@ -100,7 +102,7 @@ class TermBooking:
     means that it was denied, and that its import stopped after releasing a booking to make room for it.
 
     `is_moved_by_hand` means that a coming meeting is in a room that someone chose. `is_displaced` means that a closure
-    or its own growth moved it, which is no edit, but stops its return to the room that its row names.
+    or its own growth moved it, which is no edit. `is_outgrown` is as in `RoomSources`.
     """
 
     request: ImportedRequest
@@ -112,6 +114,7 @@ class TermBooking:
     is_moved_by_hand: bool = False
     is_interrupted: bool = False
     is_displaced: bool = False
+    is_outgrown: bool = False
 
     @property
     def displayed_name(self) -> str:
@@ -163,7 +166,7 @@ class TermBooking:
     def may_return_to_named_room(self) -> bool:
         """Whether an import may move it to its row's room, although the row has named that room before."""
         follows_row = self.origin.has_kept_rooms and self.origin.rooms_kept != KEPT_LATER
-        return follows_row and not (self.is_moved_by_hand or self.is_displaced)
+        return follows_row and not (self.is_moved_by_hand or self.is_outgrown)
 
     def belongs_to(self, name: str, faculty_id: int) -> bool:
         """Return whether one of its names may be this faculty's. Only an origin records those of further names."""
@@ -187,6 +190,7 @@ class TermBooking:
         hours = self.outcome.hours
         is_over = not times_within_term(term.calendar, coming, is_weekly(hours)).overlaps(Times.of(hours))
         self.is_moved_by_hand = not is_over and not sources.by_hand.isdisjoint(positions)
+        self.is_outgrown = sources.is_outgrown
         self.is_displaced = sources.is_outgrown or not sources.by_closure.isdisjoint(positions)
 
     def _positions(self, term: Term, scope: Times) -> tuple[int, ...]:

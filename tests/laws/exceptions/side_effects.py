@@ -10,7 +10,7 @@ from tests.laws.edits import NEW_BOOKINGS
 from tests.laws.exceptions.case import states_weeks
 from tests.laws.exceptions.table import allows
 from tests.laws.story import UNDOS
-from tests.laws.timetable import DETAILS, ROOM, SIZE, TIME, differences, partners_of
+from tests.laws.timetable import DETAILS, ROOM, SIZE, TIME, differences, partners_of, week_of
 
 # -- Only what is named changes
 
@@ -70,6 +70,17 @@ def _(case):
         for side in (case.before, case.after)
     )
     return "--keep-rooms" in case.options and new - old and new - old <= {row.get("Room") for row in case.class_rows}
+
+
+@allows("named", "a listed meeting that lacks a room or seats gets them once a room is free")
+def _(case):
+    if case.aspect != ROOM or not case.class_rows:
+        return False
+    old, new = ([each for each in side if each.day == case.subject.day] for side in (case.before, case.after))
+    released = [fact for fact, kind in case.edits if kind == "release_room" and fact.week == week_of(case.subject.day)]
+    has_gained = sum(each.seats for each in new) > sum(each.seats for each in old)
+    was_released = released and any(not each.rooms for each in old)
+    return has_gained and not was_released and any(not each.rooms or each.seats < each.size for each in old)
 
 
 def _blocks_room(meeting, row):

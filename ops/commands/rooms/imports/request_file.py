@@ -172,6 +172,7 @@ def _preview_and_send(
         _build_import_options(options),
         options.whole_term,
         bypasses_faculties=sender.caller.operator is not None,
+        has_faculty_key=sender.has_key_for_faculty,
         release_limit=options.release_limit,
         skips_confirmation=assume_yes,
     )

@@ -7,6 +7,7 @@ from functools import cached_property
 from projections.rooms.commands import Amendment
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.origin import KEPT, NOT_KEPT, Origin
+from projections.rooms.domain.periods import Times
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.planning.import_options import ImportOptions, ListContext
@@ -68,7 +69,7 @@ class ListComparison:
     - `origin_updates`: by index, the amendments that only record kept rooms or a member's faculty for an unchanged row
     - `handovers`: as in `MovedMeetingMatcher`
     - `meeting_edits`: by index, the edits by hand of the bookings that get new dates
-    - `unseated`: the meetings that an earlier attempt of this import changed, and may not have seated
+    - `unseated`: by index, the meetings of the rows' bookings that may be waiting for a room, or a larger one
     - `answers`: the answers that apply
     - `merges`, `listed_enrollments`: as in `RowComparer` and `BookingUpdates`
     - `list_rows`: the rows with meeting times, by index
@@ -112,7 +113,7 @@ class ListComparison:
         self.origin_updates: dict[int, Amendment] = {}
         self.handovers: dict[int, dict[Occurrence, int]] = {}
         self.meeting_edits: dict[int, MeetingEdits] = {}
-        self.unseated = context.history.unseated.get(context.continued_id, {})
+        self.unseated: dict[int, Times] = {}
         self.questioned: list[tuple[int, str]] = []
         self.unfinished: list[TermBooking] = []
         self._compare(requests)
@@ -418,17 +419,19 @@ class ListComparison:
             self.exchanges = finder.find(rows)
 
     def _add_optional_changes(self, row: ListRow, comparison: RowComparison) -> None:
-        """Add a row to `awaiting_rooms` or `origin_updates`, if it belongs there."""
-        # A sender who has only programs' keys can still send an unchanged list.
-        if not self._context.is_operator:
-            return
+        """Add a row to `unseated`, `awaiting_rooms` or `origin_updates`, if it belongs there."""
         booking = comparison.booking
         room = row.origin.room
-        if booking is None or comparison.room_amendment or comparison.same_as is not None:
+        if booking is None or comparison.same_as is not None:
             return
         if row.is_unpaired and not comparison.amendment:  # it only states a moved meeting of the booking
             return
         if not (booking.is_active and self._pairing.is_from_this_list(booking) and self._comparer.may_amend(booking)):
+            return
+        if not comparison.conflict and (times := self._context.history.unseated.get(booking.request.key)):
+            self.unseated[row.index] = times
+        # A sender who has only programs' keys can still send an unchanged list.
+        if comparison.room_amendment or not self._context.is_operator:
             return
         origin = old = booking.origin
         if old.members and row.names == booking.names and sections_of(row) != sections_of(booking):

@@ -20,7 +20,7 @@ from projections.rooms.planning.matching.comparison_results import Conflict
 from projections.rooms.planning.matching.list_comparison import ListComparison
 from projections.rooms.planning.matching.row_changes import FACULTY, ROOM, ROOMS, TIMES, FieldChange
 from projections.rooms.planning.preview_results import PreviewRow, ReplacementStep, RowsByIndex
-from projections.rooms.planning.term_bookings import MeetingsByBooking
+from projections.rooms.planning.term_bookings import ImportHistory
 from projections.rooms.planning.trial.amendment_batches import RowAmendment, amend_in_batches
 from projections.rooms.planning.trial.dry_run import NO_CORRECTION, DryRun
 from projections.rooms.planning.trial.former_rooms import restore_rooms
@@ -56,11 +56,18 @@ class BookingChanges:
     """
 
     def __init__(
-        self, dry_run: DryRun, term: str, options: ImportOptions, rows: RowsByIndex, comparison: ListComparison
+        self,
+        dry_run: DryRun,
+        term: str,
+        options: ImportOptions,
+        rows: RowsByIndex,
+        comparison: ListComparison,
+        history: ImportHistory,
     ) -> None:
         self._dry_run = dry_run
         self._term = dry_run.term(term)
         self._options = options
+        self._history = history
         self._first_day = date_scope(self._term.calendar, options.since).first
         self._rows = dict(rows)
         self._comparisons = [*comparison.rows, *comparison.remainders]
@@ -87,7 +94,7 @@ class BookingChanges:
         self._row_count = len(comparison.rows)
         self._settled_denials = comparison.settled_denials
         self._displaced: list[int] = []
-        self._unseated: MeetingsByBooking = {}
+        self._unseated: dict[tuple[int, str], Times] = {}
         self._refusals: dict[int, Result] = {}
         self._books_around_dates = False
         for index, row in enumerate(self._comparisons):
@@ -101,20 +108,18 @@ class BookingChanges:
             self._before[rows[index].wish.transaction_id] = dry_run.booking(*rows[index].wish.key)
             self._await_named_room(index)
         self._resumed: dict[tuple[int, str], int] = {}
-        if comparison.unseated:
-            self._resume_seating(comparison.unseated)
+        for index, times in comparison.unseated.items():
+            self._unseated[self._resume(index)] = times
 
-    def _resume_seating(self, unseated: MeetingsByBooking) -> None:
-        """Take over the meetings that an earlier attempt has changed, although their rows are unchanged now."""
-        for index, row in enumerate(self._comparisons):
-            if row.booking is None or row.same_as is not None:
-                continue
-            key = row.booking.request.key
-            if key in unseated and key not in self._resumed:
-                self._unseated[key] = unseated[key]
-                self._resumed[key] = index
-                self._before[key[1]] = self._dry_run.booking(*key)
-                self._superseded[index] = row.booking.as_superseded(self._term, self._options.since)
+    def _resume(self, index: int) -> tuple[int, str]:
+        """Prepare to change the rooms of a booking whose row may be unchanged, and return the booking's key."""
+        booking = self._comparisons[index].booking
+        assert booking is not None
+        key = booking.request.key
+        self._resumed.setdefault(key, index)
+        self._before[key[1]] = self._dry_run.booking(*key)
+        self._superseded[index] = booking.as_superseded(self._term, self._options.since)
+        return key
 
     def apply(self, books_around_dates: bool = False) -> AppliedChanges:
         """Amend, replace, move and seat bookings until nothing more finds a room. See `ListContext` for the options."""
@@ -214,7 +219,8 @@ class BookingChanges:
         booking = self._comparisons[index].booking
         if booking is not None and not booking.is_moved_by_hand:
             move = move._replace(only_from="")  # its substitutes were not chosen by hand
-        correction = move_where_free(self._dry_run, self._term, move)
+        released = self._history.released_meetings.get(move.request.key, NEVER)
+        correction = move_where_free(self._dry_run, self._term, move, released)
         if correction is not None:
             self._steps.append(correction)
             self._rows[index] = self._rows[index]._replace(usual_room=move.room)
@@ -224,7 +230,8 @@ class BookingChanges:
         """Seat the meetings of changed classes that lack a room or seats, and return whether any found one."""
         # A plan can free a room for a whole class, but cannot move a class that has several rooms.
         seating = ClassSeating(self._dry_run, self._term, may_divide=not self._options.move)
-        corrections = seating.run(self._unseated)
+        released = self._history.released_meetings
+        corrections = seating.run({key: times - released.get(key, NEVER) for key, times in self._unseated.items()})
         self._steps += corrections
         for correction in corrections:
             [(faculty_id, transaction_id, *_)] = correction.changes

@@ -41,10 +41,10 @@ def amend_around_dates(dry_run: DryRun, term: Term, amendments: Sequence[Amendme
     return None
 
 
-def move_where_free(dry_run: DryRun, term: Term, move: NamedRoomMove) -> CorrectPlacements | None:
+def move_where_free(dry_run: DryRun, term: Term, move: NamedRoomMove, released: Times) -> CorrectPlacements | None:
     """Give a nearly free named room to each coming meeting for which it is free. Return the correction, if any.
 
-    The same correction records the room in the origin, as in `change_rooms`.
+    The same correction records the room in the origin, as in `change_rooms`. The `released` meetings get no room.
     """
     booking = dry_run.booking(*move.request.key)
     request = move.request._replace(fit=booking.requirements)
@@ -53,7 +53,7 @@ def move_where_free(dry_run: DryRun, term: Term, move: NamedRoomMove) -> Correct
     assert term.calendar is not None
     coming = booking.meetings & date_scope(term.calendar, dry_run.since).times
     times_by_room = {room.id: times for room, times in booking.rooms_during(coming).items()}
-    times_by_room[""] = coming - union(times_by_room.values())
+    times_by_room[""] = coming - union(times_by_room.values()) - released
     if move.only_from in times_by_room.keys() - {""}:
         times_by_room = {move.only_from: times_by_room[move.only_from]}
     times_by_room.pop(move.room, None)

@@ -1,10 +1,11 @@
-"""Find rooms for the meetings of changed classes that have none, or one that is too small.
+"""Find rooms for the meetings that have none, or one that is too small.
 
-Meetings without a room are seated date by date. A class leaves a small room only for all dates of a weekly time that
-have the same enrollment, so that a room which happens to be free once does not scatter its meetings.
+Meetings without a room are seated date by date, if possible in their class's usual room. A class leaves a small room
+only for all dates of a weekly time that have the same enrollment, so that a room which happens to be free once does not
+scatter its meetings.
 """
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
 from projections.rooms.commands import CorrectPlacements, PlacementChange
@@ -19,7 +20,9 @@ from projections.rooms.domain.placements import meeting_periods, times_by_overla
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.planning.term_bookings import MeetingsByBooking
 from projections.rooms.planning.trial.dry_run import NO_CORRECTION, DryRun
+from projections.rooms.planning.trial.taken_dates import usual_room_of
 from projections.rooms.policies.best_fit import best_fit
+from projections.rooms.policies.planned import planned_room
 from projections.rooms.state.term import Term
 
 
@@ -31,6 +34,10 @@ class Shortage(NamedTuple):
     seats: int
     room: str = ""
     as_lab: bool = False
+
+
+type _RoomSearch = Callable[[Shortage, FreeRooms], tuple[str | None, Times]]
+"""Returns a room, or None to let the primary choose, and the meetings that can have it."""
 
 
 def meetings_to_seat(before: BookingState, after: BookingState) -> Times:
@@ -74,22 +81,26 @@ class ClassSeating:
         self._dry_run = dry_run
         self._term = term
         self._may_divide = may_divide
+        self._remaining = date_scope(term.calendar, dry_run.since).times
 
     def run(self, bookings: MeetingsByBooking) -> list[CorrectPlacements]:
         """Seat the coming meetings at these times of each booking, and return the corrections."""
-        remaining = date_scope(self._term.calendar, self._dry_run.since).times
+        return self._seat(bookings, self._find_usual_room) + self._seat(bookings, self._find_any_room)
+
+    def _seat(self, bookings: MeetingsByBooking, find_room: _RoomSearch) -> list[CorrectPlacements]:
         shortages: list[Shortage] = []
         for key, times in bookings.items():
-            shortages += _find_shortages(self._dry_run.booking(*key), times & remaining)
+            shortages += _find_shortages(self._dry_run.booking(*key), times & self._remaining)
         # Meetings without any room go first. Then large classes, which have the fewest rooms to choose from.
         shortages.sort(key=lambda shortage: (bool(shortage.room), -shortage.seats))
         corrections = []
         free_rooms = None
         for shortage in shortages:
             free_rooms = free_rooms or FreeRooms(self._term)
-            if times := self._times_with_free_room(shortage, free_rooms):
+            room, times = find_room(shortage, free_rooms)
+            if times:
                 booking = shortage.booking
-                change = PlacementChange(booking.faculty_id, booking.transaction_id, shortage.room, None)
+                change = PlacementChange(booking.faculty_id, booking.transaction_id, shortage.room, room)
                 periods = meeting_periods(booking.requirements.times, times)
                 correction = NO_CORRECTION._replace(changes=(change.as_simple_change(),), at=periods)
                 if self._dry_run.apply(self._term.name, correction) is None:
@@ -97,11 +108,19 @@ class ClassSeating:
                     free_rooms = None
         return corrections
 
-    def _times_with_free_room(self, shortage: Shortage, free_rooms: FreeRooms) -> Times:
+    def _find_usual_room(self, shortage: Shortage, free_rooms: FreeRooms) -> tuple[str | None, Times]:
+        """Offer the meetings without any room that of their class. The primary would choose the smallest one."""
+        booking = shortage.booking
+        if shortage.room or booking.headcount or not (room := usual_room_of(booking, self._remaining)):
+            return None, NEVER
+        dates = (date for date in _each_date(booking, shortage.times) if date.overlaps(booking.meetings))
+        return room, union(date for date in dates if self._is_room_free(shortage, date, free_rooms, room))
+
+    def _find_any_room(self, shortage: Shortage, free_rooms: FreeRooms) -> tuple[str | None, Times]:
         """Leave out the meetings for which no room is free, because the primary would refuse all for their sake."""
         booking = shortage.booking
         if booking.headcount:  # it may need several rooms, which only the primary can choose
-            return shortage.times
+            return None, shortage.times
         if not shortage.room:
             parts = list(_each_date(booking, shortage.times))
         elif self._may_divide:
@@ -109,9 +128,10 @@ class ClassSeating:
         else:
             parts = [shortage.times]
         parts = [part for part in parts if part.overlaps(booking.meetings)]
-        return union(part for part in parts if self._is_room_free(shortage, part, free_rooms))
+        return None, union(part for part in parts if self._is_room_free(shortage, part, free_rooms))
 
-    def _is_room_free(self, shortage: Shortage, times: Times, free_rooms: FreeRooms) -> bool:
+    def _is_room_free(self, shortage: Shortage, times: Times, free_rooms: FreeRooms, room: str = "") -> bool:
+        """Return whether a suitable room is free, or the given one suits and is free."""
         booking = shortage.booking
         catalog = booking.catalog
         outcome = self._dry_run.state.find_outcome(booking.faculty_id, request_id_of(booking.transaction_id))
@@ -119,6 +139,8 @@ class ClassSeating:
         is_lab = shortage.as_lab or not outcome.asked_classrooms
         rooms = free_rooms.free_during(times, booking.requirements.times) & catalog.rooms_open_to(booking.faculty_id)
         requirements = booking.requirements._replace(seats=shortage.seats)
+        if room:
+            return planned_room(catalog, rooms, int(not is_lab), int(is_lab), requirements, room) is not None
         return best_fit(catalog, rooms, int(not is_lab), int(is_lab), False, requirements) is not None
 
 

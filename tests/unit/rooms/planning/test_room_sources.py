@@ -82,12 +82,14 @@ def test_new_room_may_be_closed_on_the_same_day(office):
     assert [office.rooms("Art", day(week)) for week in (4, 5)] == [["Large"], ["Medium"]]
 
 
-def test_class_stays_away_from_a_room_that_reopened_without_return(office):
+@pytest.mark.parametrize("scope", [(), ("--on", day(5))])
+def test_class_returns_to_its_named_room_once_that_has_reopened(office, scope):
     send_art(office, "Small")
-    change_room(office, "close", "Small", "--move")
-    change_room(office, "reopen", "Small", "--no-return")
+    change_room(office, "close", "Small", "--move", *scope)
     assert send_art(office, "Small") == ["unchanged"]
-    assert send_art(office, "Large") == ["changed"]
+    change_room(office, "reopen", "Small", "--no-return", *scope)
+    assert send_art(office, "Small") == ["changed"]
+    assert office.rooms("Art", day(5)) == ["Small"]
 
 
 def test_move_by_hand_outlasts_a_closure_and_an_undone_import(office):

@@ -18,7 +18,7 @@ from projections.rooms.planning.import_options import ImportOptions
 from tests.laws.calls import Caller
 from tests.laws.campus import TERM, run_command
 from tests.laws.memory_server import crashing_after
-from tests.unit.rooms.planning.office import WEEKS, day
+from tests.unit.rooms.planning.office import WEEKS, day, ranged
 
 HEADER = "Faculty,Course,Students,Hours,CRN\n"
 ART = "1,Art,{},{},50001\n"
@@ -126,13 +126,48 @@ def test_spread_exam_gets_the_room_that_a_replacement_frees(office):
     assert office.meetings("Art")[0].seats >= 150
 
 
-def test_unchanged_row_and_new_details_leave_a_class_in_its_small_room(office):
+def release(office, course, *options):
+    office.run("release", office.booking(course, None).transaction_id, "--faculty", 1, *options, "--reason", "test")
+
+
+def test_grown_class_gets_a_larger_room_once_one_is_free(office):
     crowd_art(office)
-    office.run("release", office.booking("Biology", None).transaction_id, "--faculty", 1, "--reason", "cancelled")
-    assert send(office, FULL_MONDAYS + ART.format(45, "Mo 8-10"))[-1] == "unchanged"
+    release(office, "Biology")
+    assert send(office, FULL_MONDAYS + ART.format(45, "Mo 8-10"))[-1] == "changed"
+    assert rooms_on(office, "Mo") == {"Medium"}
+
+
+def test_class_stays_in_a_small_room_to_which_it_was_moved(office):
+    send(office, ART.format(45, "Mo 8-10"))
+    office.run("room", "move", "Medium", "Small", "--reason", "ramp")
     office.send("1,Art,45,Mo 8-10,50001,Drawing\n", header="Faculty,Course,Students,Hours,CRN,Title\n")
     assert office.booking("Art", None).requirements.title == "Drawing"
     assert rooms_on(office, "Mo") == {"Small"}
+
+
+@pytest.mark.parametrize("room", ["Large", ""])
+def test_meeting_gets_the_room_of_its_class_once_that_is_free(office, room):
+    when = "--when", f"{day(4)} 8-17", "--transaction-id"
+    office.run("request", "Open day", 1, 0, "--faculty", 2, "--need", "Large", *when, "open-day")
+    office.run("request", "Fair", 1, 0, "--faculty", 2, "--need", "Medium", *when, "fair")
+    rows = ranged("Art", "Mo 8-10", students=45 if room else 80, room=room)
+    office.send(rows, "--keep-rooms")
+    assert rooms_on(office, "Mo") == {"Large", "none"}
+    for booking_id in ("open-day", "fair"):
+        office.run("release", booking_id, "--faculty", 2, "--reason", "cancelled")
+    assert office.send(rows, "--keep-rooms") == ["changed"]
+    assert rooms_on(office, "Mo") == {"Large"}
+
+
+@pytest.mark.parametrize("values", [{}, {"students": 21}, {"students": 45}, {"room": "Large"}])
+def test_room_that_was_released_by_hand_stays_released(office, values):
+    office.send(ranged("Art", "Mo 8-10", room="Small"), "--keep-rooms")
+    release(office, "Art", "--room", "Small", "--on", day(4))
+    for room in ("Medium", "Large", "Small"):
+        close(office, room, day(6))
+    office.run("room", "reopen", "Small", "Medium", "Large", "--on", day(6), "--no-return", "--reason", "repaired")
+    office.send(ranged("Art", "Mo 8-10", **{"room": "Small"} | values), "--keep-rooms")
+    assert [meeting.day for meeting in office.meetings("Art") if not meeting.rooms] == [day(4)]
 
 
 def interrupted_imports(office, rows, *options):
@@ -209,15 +244,20 @@ def test_faculty_continues_an_import_while_the_past_is_locked(office):
     assert [office.rooms("Art", day(week, "Th")) for week in (1, 3)] == [["Small"], ["Medium"]]
 
 
-def test_continued_import_leaves_a_class_that_was_corrected_since(office):
+def test_later_version_of_the_list_seats_the_classes_of_an_interrupted_import(office):
     send(office, FULL_MONDAYS + ART.format(20, "Mo Th 8-10"))
     stop_before_seating(office, GROWN)
     office.cancel("Art", day(4))
+    office.campus.connect("2035-08-27 09:00")
+    send(office, "2,Drama,20,Fr 8-10,50004\n", "--list", "workshops")
+    assert rooms_on(office, "Th") == {"Small"}
+    send(office, GROWN + "1,Ethics,20,Fr 10-12,50005\n")
+    assert rooms_on(office, "Th") == {"Medium"}
+
+
+def test_class_that_was_moved_back_to_its_small_room_stays(office):
+    send(office, FULL_MONDAYS + ART.format(20, "Mo Th 8-10"))
+    send(office, GROWN)
+    office.run("room", "move", "Medium", "Small", "--during", "Th 8-10", "--reason", "ramp")
     send(office, GROWN)
     assert rooms_on(office, "Th") == {"Small"}
-
-
-def test_another_list_does_not_seat_the_classes_of_a_recent_import(office):
-    crowd_art(office)
-    send(office, BIOLOGY.format(1, "Tu 8-10") + CIVICS.format("Mo 8-10") + ART.format(45, "Mo 8-10"))
-    assert rooms_on(office, "Mo") == {"Small"}
