@@ -6,6 +6,7 @@ import pytest
 from playwright.sync_api import expect
 
 from ops.text.translations import get_translations
+from tests.process.running_cluster import aulario
 from tests.web.client import Upload
 from tests.web.open_questions import CHANGED_LIST, FIRST_LIST, ChangedTerm
 from tests.web.requesters import linked_requester
@@ -99,6 +100,33 @@ def test_undo_of_an_answer_asks_again(browse, asked):
     assert "The question about its row is open again" in page.text("main")
     page.submit()
     assert asked.asked_sections() == ALL
+
+
+def test_undo_of_an_import_brings_back_the_earlier_questions(visit, browse, asked):
+    page = start_page(browse, asked)
+    press(page, question(page, "Drama 1"), "Keep the old hours")
+    before = start_page(browse, asked).texts(".question")
+    # Art gets another question, Botany loses its own, Drama's answer is used up, and Law gets one besides a change.
+    wrong_rows = {"Art": "1,Art,1,55,Mo 8-10,{term}-S", "Law": "2,Law,1,40,We 9-11,{term}-S"}
+    asked.send(CHANGED_LIST | wrong_rows | {"Botany": FIRST_LIST["Botany"], "Zoology": "1,Zoology,1,20,Mo 12-14,"})
+    assert asked.asked_sections() == ["Art 1", "Chemistry 1", "Law 1"]
+    asked.change("Law", "--seats", 41)  # the undo must leave this booking alone
+    page = visit("/periodos", language="en")
+    page.goto(page.locator("a[href$='/deshacer']").first.evaluate("link => link.href"))
+    expect(page.locator("#undo-questions")).to_contain_text("from before the import")
+    page.get_by_role("button", name="Undo the import").click()
+    expect(page.locator("#undo-state")).to_contain_text("Done")
+    expect(page.locator("#undo-counts")).to_have_text("One booking left alone")
+    assert start_page(browse, asked).texts(".question") == before
+    asked.send()
+    assert asked.asked_sections() == ALL[:3]
+
+
+def test_undo_that_can_change_no_booking_still_removes_the_questions(site, changed):
+    changed.send(CHANGED_LIST | {"Law": "2,Law,1,30,We 9-11,{term}-L", "Ethics": "1,Ethics,1,20,We 1-3,"})
+    changed.change("Law", "--seats", 41)
+    assert aulario("undo-import", "--yes", "--dir", site.cluster.directory).returncode == 1
+    assert site.rows("today", "--term", changed.name) == []
 
 
 def test_double_click_and_a_second_person_change_nothing_more(site, browse, asked):

@@ -210,6 +210,8 @@ class BulkSubmission:
         earlier_id = self.preview.continuable.get(digest, "")
         if not faculty_ids:
             self.repeated_import_id = earlier_id
+            if earlier_id:  # it may have stopped just before its questions, which its undo must cover
+                self._attribution = Attribution(import_id=earlier_id)
             return 0
         self._require_keys()
         role = self._role_for_import_start(faculty_ids)
@@ -301,7 +303,7 @@ class BulkSubmission:
             reason=ROW_NOT_APPLIED,
             since=self._first_day,
         )
-        return not isinstance(self._ask_primary(correction_request(command), principal, is_attributed=False), Res)
+        return not isinstance(self._ask_primary(correction_request(command), principal), Res)
 
     def record_left_out_rows(self, records: Iterable[RowsLeftOut]) -> None:
         """Log the rows for *Today*, unless only programs' keys are on this machine. Raise like `send`."""
@@ -325,12 +327,9 @@ class BulkSubmission:
     def _principal_for_faculty(self, faculty_id: int) -> Principal:
         return self._operator_principal or principals.faculty(faculty_id)
 
-    def _ask_primary(
-        self, request: RegistrarRequest, principal: Principal, *, is_attributed: bool = True
-    ) -> RegistrarAnswer:
+    def _ask_primary(self, request: RegistrarRequest, principal: Principal) -> RegistrarAnswer:
         """Send a command to the servers and return the reply. Raise OperationError if there is none, or KeysError."""
-        attribution = self._attribution if is_attributed else None
-        answer = self._sender.send(request._replace(attribution=attribution), principal)
+        answer = self._sender.send(request._replace(attribution=self._attribution), principal)
         _require_accepted_import(answer)
         if isinstance(answer, Res) and is_unanswered(answer):
             raise ImportInterrupted(str(answer.reason), UNREACHABLE)

@@ -58,15 +58,17 @@ class UndoPlan(NamedTuple):
     """The steps of an undo in order, and the changes that it leaves alone.
 
     `reopened` are the denials that the import dismissed. They need no step, because any event of the undo reopens them.
+    `restores_questions` means that the import's questions or left-out rows are still under *Today*.
     """
 
     steps: Sequence[UndoStep]
     skipped_changes: Sequence[ImportChange]
     reopened: Sequence[ImportChange] = ()
+    restores_questions: bool = False
 
     @property
     def has_changes(self) -> bool:
-        return bool(self.steps or self.reopened)
+        return bool(self.steps or self.reopened or self.restores_questions)
 
     def all_changes(self, refused: Sequence[ImportChange] = ()) -> list[ImportChange]:
         """Return every change, those with an obstacle first. `refused` are the ones that the servers refused."""
@@ -90,6 +92,8 @@ def plan_undo(state: Fold, imported: ImportChanges, actors: Mapping[int, str]) -
         # A section must end up with either its old or its new booking. Keeping one may block further rooms.
         obstacles = _find_half_undone_replacements(plan)
         if not obstacles:
+            has_questions = bool(imported.questions or (imported.has_left_out_rows and imported.changes))
+            plan = plan._replace(restores_questions=has_questions)
             return _with_denials(plan, denials, imported.term, actors)
         changes = [change._replace(obstacle=obstacles.get(_key_of(change), change.obstacle)) for change in changes]
 

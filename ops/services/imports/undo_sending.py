@@ -1,10 +1,13 @@
 """Undo an import: preview the undo, stop the import if it may still be sending, and send the steps."""
 
+from collections import defaultdict
 from collections.abc import Callable, Sequence
 from functools import partial
-from typing import NamedTuple
+from itertools import batched
+from typing import Final, NamedTuple
 from uuid import uuid4
 
+from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.clients.sender import Sender
 from nodes.rooms.principals import Principal, principal
 from nodes.rooms.wire.messages import UNKNOWN, DirectoryRequest, Receipt, RegistrarAnswer, Res
@@ -18,12 +21,15 @@ from ops.services.imports.log_access import ImportLog
 from ops.services.imports.permissions import may_change_faculty
 from ops.services.plans import Actor
 from ops.text.formatting import printable_text
+from ops.text.reasons import ROW_NOT_APPLIED
 from ops.text.translations import get_translations
-from projections.rooms.commands import TERM_CLOSED, UNAVAILABLE
+from projections.rooms.commands import TERM_CLOSED, UNAVAILABLE, Amendment, CorrectPlacements, Result
 from projections.rooms.directory.commands import INVALID_GRANT
 from projections.rooms.directory.events import ImportStarted
 from projections.rooms.domain.attribution import Attribution
+from projections.rooms.domain.requirements import ANY
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.planning.trial.amendment_batches import RowAmendment, amend_in_batches
 from projections.rooms.queries.import_changes import (
     ImportChange,
     ImportChanges,
@@ -32,7 +38,11 @@ from projections.rooms.queries.import_changes import (
     import_of_event,
     last_import,
 )
+from projections.rooms.queries.import_questions import question_reversals
 from projections.rooms.queries.undo import UndoRefused
+
+_QUESTIONS_PER_MESSAGE: Final = 10
+"""An origin has up to 4 kB."""
 
 
 class UndoPreview(NamedTuple):
@@ -91,6 +101,11 @@ def send_undo(
     refused = undo_sender.send_steps(preview.plan, import_id, preview.seq, on_progress)
     if preview.plan.reopened:
         refused += log.query_after(partial(_still_dismissed, preview.plan.reopened), undo_sender.receipt)
+    if preview.plan.restores_questions:
+        # The steps have restored some, so the log is read again.
+        read = partial(_read_question_reversals, import_id)
+        amendments, read_seq = log.query_after(read, undo_sender.receipt)
+        undo_sender.restore_questions(preview.imported._replace(questions=amendments), actor, read_seq)
     return UndoResult(preview.plan.all_changes(refused), refused, had_continued, undo_sender.receipt)
 
 
@@ -118,8 +133,8 @@ def _build_stop_request(
     The log does not record an import's end. Starting an empty import for any of its faculties supersedes all of it.
     """
     is_superseded = imported.import_id in history.directory.superseded_imports
-    for change in [step.changes[0] for step in plan.steps] or plan.reopened:
-        faculty_id = change.faculty_id
+    changes = [step.changes[0] for step in plan.steps] or plan.reopened
+    for faculty_id in [change.faculty_id for change in changes] or sorted(imported.faculty_ids):
         is_latest = history.directory.latest_imports.get((imported.term, faculty_id)) == imported.import_id
         # Without steps, this is the only event of the undo, and so the one that reopens the denials.
         if (is_latest and not is_superseded) or not plan.steps:
@@ -127,6 +142,10 @@ def _build_stop_request(
             attribution = Attribution(undone_import_id=imported.import_id)
             return DirectoryRequest(str(uuid4()), start, attribution=attribution), actor.role_for([faculty_id])
     return None
+
+
+def _read_question_reversals(import_id: str, history: RequestHistory) -> tuple[list[Amendment], int]:
+    return question_reversals(history, import_id), history.seq
 
 
 def _still_dismissed(reopened: Sequence[ImportChange], history: RequestHistory) -> list[ImportChange]:
@@ -164,6 +183,26 @@ class UndoSender:
             refused += plan.steps[number].refused_changes(answer)
             on_progress(number + 1, len(plan.steps))
         return refused
+
+    def restore_questions(self, imported: ImportChanges, actor: Actor, read_seq: int) -> None:
+        """Skip the bookings that have changed since event `read_seq`. Repeating the undo tries them again."""
+        attribution = Attribution(undone_import_id=imported.import_id)
+
+        def send(role: Principal, amendments: Sequence[Amendment]) -> Result | None:
+            command = CorrectPlacements(
+                str(uuid4()), imported.term, str(role), ROW_NOT_APPLIED, amendments=tuple(amendments), exact=True
+            )
+            command = command._replace(attribution=attribution, read_seq=read_seq)
+            answer = self._sender.send(correction_request(command), role)
+            self._check_answer(answer)
+            return Result(command.transaction_id, answer.status) if isinstance(answer, Res) else None
+
+        rows_by_role = defaultdict[Principal, list[RowAmendment]](list)
+        for amendment in imported.questions:
+            rows_by_role[actor.role_for([amendment.faculty_id])].append(RowAmendment(amendment, "", ANY))
+        for role, rows in rows_by_role.items():
+            for batch in batched(rows, _QUESTIONS_PER_MESSAGE):
+                amend_in_batches(batch, partial(send, role))
 
     def _check_answer(self, answer: RegistrarAnswer) -> None:
         if isinstance(answer, Res) and answer.status in (UNKNOWN, UNAVAILABLE):

@@ -218,7 +218,7 @@ class ListPreview(NamedTuple):
     crowded_count: With `move`, the number of the term's bookings that still have a room with too few seats.
     listed_crowded_count: The number of such bookings in this list, with or without `move`.
     held_back, rows_at_risk: What concerns the faculty's other list, of classes or exams; see `ListComparison`.
-    questions: The corrections that record questions and act on answers. They are sent last, and belong to no import.
+    questions: The corrections that record questions and act on answers. They are sent last, and start no import.
         Those without a `read_seq` concern bookings that the import changes too.
     unfinished: The new bookings of an interrupted import, which are withdrawn before all other steps.
     """

@@ -5,6 +5,7 @@ from enum import StrEnum
 from typing import NamedTuple
 
 from projections.rooms.commands import Amendment, Change, PlacementChange
+from projections.rooms.directory.events import RowsLeftOut
 from projections.rooms.domain.attribution import is_room_batch
 from projections.rooms.domain.effects import BookingState, effect_between
 from projections.rooms.domain.ended_meetings import (
@@ -22,6 +23,7 @@ from projections.rooms.domain.term_calendar import InvalidDates, Occurrence
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CONFIRMED, DENIED, RELEASED
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.import_questions import is_question_event, question_reversals
 from projections.rooms.queries.undo import (
     UndoRefused,
     build_reversal_to_state,
@@ -83,16 +85,22 @@ class ImportChange(NamedTuple):
 
 
 class ImportChanges(NamedTuple):
-    """The changes that are left to undo. `first_seq` is the import's first event."""
+    """The changes that are left to undo. `first_seq` is the import's first event.
+
+    `questions` bring back the earlier questions. `has_left_out_rows` means that it changed its list's left-out rows,
+    which any event of an undo reverses.
+    """
 
     import_id: str
     term: str
     first_seq: int
     changes: Sequence[ImportChange]
+    questions: Sequence[Amendment] = ()
+    has_left_out_rows: bool = False
 
     @property
     def faculty_ids(self) -> set[int]:
-        return {change.faculty_id for change in self.changes}
+        return {each.faculty_id for each in self.changes} | {each.faculty_id for each in self.questions}
 
 
 def import_of_event(history: RequestHistory, seq: int) -> str | None:
@@ -107,7 +115,8 @@ def last_import(history: RequestHistory) -> str | None:
     """Return the id of the latest import that requested or changed anything, or None."""
     for seq, attribution in reversed(list(history.attributed_events())):
         is_list = _is_list_import(attribution.import_id)
-        if is_list and ((note := history.event_summary(seq)) is None or note.type == "Corrected"):
+        is_change = is_list and ((note := history.event_summary(seq)) is None or note.type == "Corrected")
+        if is_change and not is_question_event(history, seq):
             return attribution.import_id
     return None
 
@@ -128,7 +137,9 @@ def import_changes(
         raise UndoRefused(f"term {term.name} was closed by event {term.closed_seq}", term.closed_seq)
     changes = [change for row in sorted(rows) for change in reader.changes_of(history.booking(row))]
     first_seq = min(reader.seqs)
-    return ImportChanges(import_id, term.name, first_seq, changes)
+    questions = question_reversals(history, import_id)
+    has_left_out_rows = reader.has_left_out_rows and not reader.has_undo
+    return ImportChanges(import_id, term.name, first_seq, changes, questions, has_left_out_rows)
 
 
 class _ImportReader:
@@ -140,11 +151,18 @@ class _ImportReader:
         self._keeps_past = keeps_past
         self.seqs: set[int] = set()
         self._undo_seqs: set[int] = set()
+        self.has_left_out_rows = False
+        self.has_undo = False
+        # A question changes no booking, so it neither needs a reversal of its own nor shows that one was made.
         for seq, attribution in history.attributed_events():
             if attribution.import_id == import_id:
-                self.seqs.add(seq)
+                self.has_left_out_rows |= history.event_type(seq) == RowsLeftOut.__name__
+                if not is_question_event(history, seq):
+                    self.seqs.add(seq)
             elif attribution.undone_import_id == import_id:
-                self._undo_seqs.add(seq)
+                self.has_undo = True
+                if not is_question_event(history, seq):
+                    self._undo_seqs.add(seq)
         self._sections_booked_since_import: set[tuple[str, int, str, bool]] = set()
         """The sections that others have booked since the import began."""
         self._hand_bookings: dict[int, Booking] = {}

@@ -50,6 +50,8 @@ def summarize_import(history: RequestHistory, logged: LoggedImport) -> ImportSum
     changes = set()
     for step in steps:
         kind, booking = step.kind, step.after
+        if kind == "Corrected" and step.changes_only_question:
+            continue
         # The acceptance of a proposal is usually not among the import's events.
         if kind == "Reserved" and (answer_seq := booking.at(history.seq).answered_seq):
             kind = history.event_type(answer_seq)

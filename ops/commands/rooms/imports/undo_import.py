@@ -77,6 +77,8 @@ def undo_import(
     changes = plan.all_changes()
     if kept := kept_meetings_in_words(changes, ENGLISH):
         echo(f"note: {kept} --whole-term would change them too.", err=True)
+    if plan.restores_questions:
+        echo(f"note: {ENGLISH('import_undo.questions')}", err=True)
     if is_dry_run or not (yes and plan.has_changes):
         _print_changes(changes, output)
     if is_dry_run or not plan.has_changes:

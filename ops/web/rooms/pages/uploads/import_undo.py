@@ -94,6 +94,7 @@ def build_routes(config: ClusterConfig, follower: LogFollower) -> Sequence[PageR
             importer=person_in_words(history, imported.first_seq, translate),
             counts=Counter(change.action if change.obstacle is None else "left_alone" for change in changes),
             changes=[(change, import_change_in_words(change, translate)) for change in changes],
+            restores_questions=plan.restores_questions,
             kept=kept_meetings_in_words(changes, translate),
             whole_term_url=url_with_query(request.url.path, {WHOLE_TERM_FIELD: "1"}),
             faculties=history.faculties,
