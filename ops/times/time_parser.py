@@ -41,18 +41,20 @@ _AS_EXPORTED: Final = re.compile(f"{_EXPORTED_MEETING}(?:, {_EXPORTED_MEETING})*
 
 _DASHES: Final = re.compile("[\u2010-\u2015\u2212]")
 _NOON_WORD: Final = re.compile(r"(?:\b12(?::00)? ?|\b)noon\b", re.IGNORECASE)
-_AM_PM: Final = re.compile(r"(?<=\d) ?([ap])\.? ?m\b\.?")
+_AM_PM: Final = re.compile(r"(?<=\d):? ?([ap])\.? ?m\b\.?")
 _UNITS: Final = re.compile(r"(?<=\d) ?(?:uhr|hrs?|hs|horas|hours)\b\.?")
 _CLOCK: Final = r"(\d{1,2}?)(?:[:.h]?([0-5]\d)(?::\d\d)?)?(?: ?h)?([ap]m)?"
 _RANGE: Final = re.compile(rf"(?<![\d:]){_CLOCK} ?(?:[-~\u301c]|[aàá]s?|to|bis|at[eé]|until) ?{_CLOCK}(?!\d)")
 
-_TIME: Final = r"\d{1,2}(?:[:.h]?[0-5]\d)?(?::\d\d)?(?: ?h)?(?: ?[ap]\.? ?m\.?)?"
+_TIME: Final = r"\d{1,2}(?:[:.h]?[0-5]\d)?(?::\d\d)?(?: ?h)?(?::? ?[ap]\.? ?m\.?)?"
 _TIMES: Final = re.compile(rf"{_TIME}(?:\W+{_TIME})?", re.IGNORECASE)
 
 _START: Final = re.compile(r"(?:\D*[^\d-])?(\d\d?)(?:[:.h]([0-5]\d)(?::\d\d)?h?|h|(?=[ap]m))([ap]m)?")
 """A start without an end, with any days before it. A plain number is more likely a period or a year."""
 
-MIDNIGHT: Final = re.compile(r"(?:12(?::?00){0,2} ?a\.? ?m\.?|0{1,4}(?:[:.h]00){0,2}(?: ?(?:a\.? ?m\.?|h))?)", re.I)
+MIDNIGHT: Final = re.compile(
+    r"(?:12(?::?00){0,2}:? ?a\.? ?m\.?|0{1,4}(?:[:.h]00){0,2}(?::? ?a\.? ?m\.?| ?h)?)", re.IGNORECASE
+)
 _MIDNIGHT_RANGE: Final = re.compile(rf"\D*{MIDNIGHT.pattern} ?(?:[-\u2010-\u2015]|to|a) ?{MIDNIGHT.pattern}", re.I)
 
 _PLAIN_RANGE: Final = re.compile(r"(\d{1,2}) ?(?:-|a|to) ?(\d{1,2})")

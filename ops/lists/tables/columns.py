@@ -116,6 +116,7 @@ _STOP_WORDS: Final = word_set(
 )
 _SHOWN_CHARS: Final = 80
 _NUMBER: Final = re.compile(r"[\d.,]+")
+_ATTACHED_NUMBER: Final = re.compile(r"(?<=[^\W\d_])(?=\d)")
 _CODE: Final = re.compile(r"(\D*)(\d+)")
 
 
@@ -246,7 +247,10 @@ def field_for_title(title: str, vocabulary: ColumnVocabulary) -> str | None:
     title_words = {*words_in(title)}
     significant = title_words - _STOP_WORDS or title_words
     if not significant <= vocabulary.all_words:
-        return None
+        # `Day2` is a further meeting, like `Day 2`. A title such as `Lab2` or `Group2` is more often a name.
+        spaced_title, count = _ATTACHED_NUMBER.subn(" ", title)
+        field = field_for_title(spaced_title, vocabulary) if count else None
+        return field if field in vocabulary.repeatable and field not in (LABELS, vocabulary.key) else None
     return next((field for field, field_words in vocabulary.words if significant & field_words), None)
 
 

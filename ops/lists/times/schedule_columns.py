@@ -60,7 +60,7 @@ from projections.rooms.domain.meeting_times import (
 )
 
 _DIGIT: Final = re.compile(r"\d")
-_CLOCK: Final = r"(?:\d\d?:\d\d(?: ?[ap]m)?|\d{1,4} ?[ap]m)"
+_CLOCK: Final = r"(?:\d\d?:\d\d(?::? ?[ap]m)?|\d{1,4} ?[ap]m)"
 _CLOCK_RANGE: Final = re.compile(rf"(?<![\d:]){_CLOCK} ?[-\u2013] ?{_CLOCK}", re.IGNORECASE)
 _LEGEND: Final = re.compile(r"\([^()]*\)|\[[^][]*\]")
 _ROOM_COUNT_MAX: Final = 10

@@ -51,7 +51,7 @@ The group is atomic, because the digits between two shifts can be divided in sev
 _DAY_PAIRS: Final = ("MW", "MF", "WF", "TR")
 _WORD: Final = re.compile(r"[^\W_]+")
 _PERIODS: Final = re.compile(
-    r"(?<!\d)(?:\d{3,4}\D{1,3}\d{3,4}|\d\d?(?:[:.]\d\d)?|(?<= )\d{3,4})(?: ?[ap]m\b)?(?!\d)", re.I
+    r"(?<!\d)(?:\d{3,4}\D{1,3}\d{3,4}|\d\d?(?:[:.]\d\d)?|(?<= )\d{3,4})(?::? ?[ap]m\b)?(?!\d)", re.I
 )
 """Periods and times. Three digits that directly follow a letter are a room or a course, as in `M101`."""
 

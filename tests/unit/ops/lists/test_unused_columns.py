@@ -179,3 +179,17 @@ def test_sheet_that_would_stop_the_import_is_named_but_not_advised(capsys, tmp_p
     print_file_warnings(parsed_file)
     warning = capsys.readouterr().err
     assert "Hoja2" in warning and "--all-sheets" not in warning
+
+
+@pytest.mark.parametrize(
+    ("titles", "cells"),
+    [
+        ("Day1,Day2,Time1,Time2", "Mon,Wed,08:30:AM - 09:50:AM,01:30:PM - 02:50:PM"),
+        ("Day1,Start1,End1,Day2,Start2,End2", "Mon,08:30:AM,09:50:AM,Wed,1:30: pm,2:50: pm"),
+        ("Day1,Day2,Day3,Time1,Time2,Time3", "Mon,Wed,,08:30:AM - 09:50:AM,13:30-14:50,12:00:AM - 12:00:AM"),
+    ],
+)
+def test_numbered_columns_and_a_colon_before_am_are_read(titles, cells):
+    imported = read(f"Course,Section,Lab2,Group2,{titles}\nArt,A,1,B,{cells}")
+    assert hours(imported) == ["MO 08:30-09:50, WE 13:30-14:50"]
+    assert [column.field for column in imported.columns[2:4]] == ["-", "-"]
