@@ -161,7 +161,7 @@ def test_marks_that_add_to_a_column_of_days_get_a_warning():
     assert warnings(imported) == [("unused_days", "W", "x", 2)]
 
 
-@pytest.mark.parametrize(("titles", "cells"), [("Von,Fin2", "900,1000"), ("Hours", "3"), ("Start,End", ",")])
+@pytest.mark.parametrize(("titles", "cells"), [("Von,Schluss", "900,1000"), ("Hours", "3"), ("Start,End", ",")])
 def test_days_beside_unreadable_times_get_a_warning_before_rooms_are_booked_for_the_whole_week(titles, cells):
     expected = [("unread_days", "Days", "MWF")]
     if titles.startswith("Von"):  # a known title for starts
