@@ -43,11 +43,12 @@ class BookedRooms(NamedTuple):
 
 
 class TermDetails(NamedTuple):
-    """A term's dates and rooms, the names of the sections that already share a request, and the cluster's time zone."""
+    """A term's dates, rooms and bookings, and the cluster's time zone."""
 
     calendar: TermCalendar | None = None
     catalog: Catalog | None = None
-    cross_listed_sections: frozenset[str] = frozenset()
+    cross_listed_sections: Mapping[str, frozenset[int]] = frozendict()
+    """The numbers of the requests that each section shares with others, by its name."""
     time_zone: str | None = None
     listed_bookings: Mapping[tuple[int, str], Sequence[ListedBooking]] = frozendict()
     """This list's bookings and open denials, by each section's faculty id and name."""
@@ -69,6 +70,8 @@ class TermDetails(NamedTuple):
     """`imported_sections`, with the programs of plain rows, and cross-listed sections under their own faculties."""
     other_lists: Mapping[str, Collection[tuple[str, Hours]]] = frozendict()
     """The names and hours of the sections and courses of the term's other lists, by the list's name."""
+    sections_to_divide: frozenset[str] = frozenset()
+    """The names of the sections that share a booking which someone has chosen to divide."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -124,11 +124,17 @@ class RequestBuilder:
         if (accounts := self.accounts.read(rows)) is not None:
             requirements = requirements._replace(accounts=accounts)
             stated = _with_accounts(stated)
+        if self._awaits_division(parsed_row):  # otherwise sections that name one room would stay in their booking
+            stated |= {CROSS_LISTING}
         fit = None if requirements == ANY else requirements
         content = parsed_row.faculty_id, parsed_row.program, parsed_row.classrooms, parsed_row.labs
         has_crn = bool(self._table.cell(rows[0], CRN))
         request = ImportedRequest(rows[0].line, transaction_id, *content, fit, row_id, stated, has_crn=has_crn)
         return self._with_meanings(request, rows) if any(any(row.meaning) for row in rows) else request
+
+    def _awaits_division(self, parsed_row: ParsedRequestRow) -> bool:
+        names = self._options.details.sections_to_divide
+        return bool(names) and section_name(parsed_row.program, (parsed_row.requirements or ANY).group) in names
 
     def _with_meanings(self, request: ImportedRequest, rows: Sequence[Row]) -> ImportedRequest:
         """Record which meanings shaped a request, and which section its rows name without them."""

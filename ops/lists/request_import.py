@@ -39,6 +39,7 @@ class RequestImport:
     each room of a section; a file that was read in that way has `read_as_booked` instead. `unknown_rooms` has the
     named rooms that the term lacks, and `keeps_rooms` says whether the user keeps rooms, even if no row names one.
     `read_with_all_rooms` is set if a section keeps one booking although its rows name several rooms at once.
+    `unrelated_classes` is as in `ListContext`.
 
     `column_table` is how the preview shows the columns, and `meanings` are in force. `skipped_faculty_ids` have
     rows that a meaning skips. `answer_notes` say how kept answers are used, and `answers_to_save` changes them.
@@ -66,6 +67,7 @@ class RequestImport:
     unknown_rooms: Mapping[str, Sequence[str]] = field(default_factory=dict)
     keeps_rooms: bool = False
     clashes: frozenset[str] = frozenset()
+    unrelated_classes: frozenset[tuple[str, ...]] = frozenset()
     column_table: ColumnTable = field(default_factory=ColumnTable)
     meanings: Sequence[ValueMeaning] = ()
     skipped_faculty_ids: frozenset[int | None] = frozenset()

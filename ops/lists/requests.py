@@ -166,11 +166,11 @@ def _read_source(
     if not has_hours or not options.cross_listing:
         return result
     if options.columns and not (table.extra_column_indexes(CROSS_LISTING) or table.extra_column_indexes(ROOM)):
-        groups = find_new_groups_by_titles(table, sections, options.details, room_finder)
+        groups = find_new_groups_by_titles(table, sections, options.details, room_finder, builder)
         # These columns are marked as unused, so nothing is combined unless the user asks for it.
-        details = options.details._replace(cross_listed_sections=frozenset())
+        details = options.details._replace(cross_listed_sections={})
         return _apply_cross_listings(result, groups, sections, builder, details)
-    groups = find_cross_listed_groups(table, sections, options.details, room_finder)
+    groups = find_cross_listed_groups(table, sections, options.details, room_finder, builder)
     return _apply_cross_listings(result, groups, sections, builder, options.details)
 
 
@@ -290,17 +290,26 @@ def _apply_cross_listings(
     combined = []
     room_choices = dict(result.room_choices)
     clashes = set()
+    unrelated_classes = set()
     for group in separate_parallel_groups(groups, sections, builder.room_keys):
         members = [result.requests[index] for index in group.members]
         students = sum(builder.enrollments.enrolled_count(sections[index].rows) for index in group.members)
         request = build_combined_request(members, students, group.capacity, builder.ids)
         rooms = tuple(dict.fromkeys(room for member in members for room in room_choices.get(member.transaction_id, ())))
         combinable.append(CrossListing(members, with_named_room(request, rooms)))
-        if term.cross_listed_sections.intersection(request.names):
+        if any(name in term.cross_listed_sections for name in request.names):
             combined.append(combinable[-1])
+            if group.has_unrelated_sections:
+                unrelated_classes.add(request.names)
         elif is_clash(group, members, request, term.catalog):
             clashes.add(request.transaction_id)
         if rooms:
             room_choices[request.transaction_id] = rooms
-    result = replace(result, combinable_listings=combinable, clashes=frozenset(clashes), room_choices=room_choices)
+    result = replace(
+        result,
+        combinable_listings=combinable,
+        clashes=frozenset(clashes),
+        unrelated_classes=frozenset(unrelated_classes),
+        room_choices=room_choices,
+    )
     return result.with_combined_sections(combined)

@@ -99,7 +99,7 @@ def test_import_has_one_row_under_terms_and_one_line_in_the_log(browse, term, ch
 
 def test_double_booked_sections_are_combined_only_on_request(browse, term, check_look):
     room = f"A{term[1:]}-2"
-    rows = f"1,Art,Tu 10-12,{room},90,Klee\n1,Law,Tu 10-12,{room},35,Ulpian\n"
+    rows = f"1,Art,Tu 10-12,{room},90,Klee\n1,Law,Tu 10-12,{room},35,TBA\n"
     page = browse(f"/pedir/lista?periodo={term}", language="en")
     page.upload("#archivo", Upload("clash.csv", f"Faculty,Course,Hours,Room,Enrolled,Instructor\n{rows}".encode()))
     page.submit()

@@ -181,7 +181,7 @@ def with_new_names(
     former_keys: Mapping[SourceRow, Sequence[tuple[int, str]]],
 ) -> TermDetails:
     """Return a term's details such that renamed sections are combined and divided as their bookings are."""
-    combined = set(details.cross_listed_sections)
+    combined = dict(details.cross_listed_sections)
     listed = dict(details.listed_bookings)
     parts = dict(details.booked_parts)
     rooms = dict(details.booked_rooms)
@@ -189,7 +189,7 @@ def with_new_names(
         name = section_name(parser.program(row), table.cell(row, GROUP))
         for faculty_id, former_name in former_keys.get(table.source_rows(row)[0], ()):
             if former_name in combined:
-                combined.add(name)
+                combined.setdefault(name, combined[former_name])
             if (faculty_id, former_name) in listed:
                 listed.setdefault((faculty_id, name), listed[faculty_id, former_name])
             if (faculty_id, former_name) in parts:
@@ -197,5 +197,5 @@ def with_new_names(
             if (faculty_id, former_name) in rooms:
                 rooms.setdefault((faculty_id, name), rooms[faculty_id, former_name])
     return details._replace(
-        cross_listed_sections=frozenset(combined), listed_bookings=listed, booked_parts=parts, booked_rooms=rooms
+        cross_listed_sections=combined, listed_bookings=listed, booked_parts=parts, booked_rooms=rooms
     )

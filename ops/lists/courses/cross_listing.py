@@ -1,22 +1,25 @@
 """Find cross-listed sections, which are taught together and need only one room.
 
 Sections with the same meeting times are cross-listed if a column says so, or if the file lists the same room for them.
+A room does not link sections that name different instructors, unless they already share a booking.
 """
 
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import lru_cache, partial
-from itertools import batched
+from itertools import batched, combinations, product
 from operator import attrgetter
 from typing import Final, NamedTuple
 
 from ops.lists.ambiguous_columns import is_place_title
 from ops.lists.courses.extra_columns import detect_extra_columns
+from ops.lists.courses.named_instructors import NamedInstructors
 from ops.lists.courses.named_rooms import RoomFinder
 from ops.lists.courses.sections import ImportedSection, is_room_name
 from ops.lists.files.tables import Row
 from ops.lists.list_options import TermDetails
+from ops.lists.request_builder import RequestBuilder
 from ops.lists.request_rows import ACCOUNTS, CROSS_LISTING, INSTRUCTOR, STATUS, ParsedRequestRow
 from ops.lists.tables.cells import means_no
 from ops.lists.tables.columns import BUILDING, ROOM, cache_by_cells, cell_at, cells_at, stated_cells
@@ -38,16 +41,22 @@ class SectionGroup(NamedTuple):
     """Cross-listed sections, as indexes with the one that names the request first.
 
     `capacity` is that of the room that they share in the file, or 0 if it is unknown. `is_declared` says whether
-    a column of cross-listings links them all.
+    a column of cross-listings links them all. `has_unrelated_sections` is true if some of them name different
+    instructors, and are in the group only because they already share a booking.
     """
 
     members: Sequence[int]
     capacity: int
     is_declared: bool
+    has_unrelated_sections: bool
 
 
 def find_cross_listed_groups(
-    table: DetectedTable, sections: Sequence[ImportedSection], term: TermDetails, room_finder: RoomFinder
+    table: DetectedTable,
+    sections: Sequence[ImportedSection],
+    term: TermDetails,
+    room_finder: RoomFinder,
+    builder: RequestBuilder,
 ) -> list[SectionGroup]:
     """Return the groups of cross-listed sections."""
     clues = _CrossListingClues(table, sections, _listed_rooms(table, sections, term.cross_listed_sections, room_finder))
@@ -68,17 +77,75 @@ def find_cross_listed_groups(
         for linked in _linked_groups([*_pairs_that_share(clues.rooms, indexes), *declared_pairs]):
             # Sorted by name, so that reordering the file does not change the request.
             linked.sort(key=lambda index: (_section_name(sections[index]), index))
-            for members in batched(linked, FURTHER_NAMES_MAX + 1):
+            candidates = {}
+            for index in linked:
+                section = sections[index]
+                candidates[index] = _Candidate(
+                    declared_group.get(index, index),
+                    term.cross_listed_sections.get(_section_name(section), frozenset()),
+                    clues.rooms[index],
+                    NamedInstructors.of(*builder.instructor_cells(section.rows)),
+                )
+            for members in _divide_into_classes(candidates):
                 if len({_section_name(sections[index]) for index in members}) > 1:
                     common_rooms = set.intersection(*(clues.rooms[index] for index in members))
                     capacity = max((capacities.get(name, 0) for name, _ in common_rooms), default=0)
                     is_declared = len({declared_group.get(index, index) for index in members}) == 1
-                    groups.append(SectionGroup(members, capacity, is_declared))
+                    has_unrelated_sections = _has_unrelated_pair([candidates[index] for index in members])
+                    groups.append(SectionGroup(members, capacity, is_declared, has_unrelated_sections))
     return sorted(groups, key=lambda group: min(group.members))
 
 
+class _Candidate(NamedTuple):
+    """A section that a room or a column links with others. `bookings` are those that it already shares."""
+
+    declared_group: int
+    bookings: frozenset[int]
+    rooms: set[tuple[str, str]]
+    instructors: NamedInstructors
+
+    def is_unrelated_to(self, other: _Candidate) -> bool:
+        return self.declared_group != other.declared_group and self.instructors.differ_from(other.instructors)
+
+
+def _has_unrelated_pair(candidates: Sequence[_Candidate]) -> bool:
+    return any(one.is_unrelated_to(other) for one, other in combinations(candidates, 2))
+
+
+def _divide_into_classes(candidates: Mapping[int, _Candidate]) -> Iterator[Sequence[int]]:
+    """Yield the indexes of the sections that one request can hold, in the order of `candidates`."""
+    is_one_class = not _has_unrelated_pair(list(candidates.values()))
+    for members in [list(candidates)] if is_one_class else _separate_unrelated_sections(candidates):
+        yield from batched([index for index in candidates if index in members], FURTHER_NAMES_MAX + 1)
+
+
+def _separate_unrelated_sections(candidates: Mapping[int, _Candidate]) -> list[list[int]]:
+    """Keep together the sections that a column or a booking links. Each such part joins the first class that it may."""
+
+    def may_join(part: Sequence[int], members: Sequence[int]) -> bool:
+        pairs = [(candidates[one], candidates[other]) for one, other in product(part, members)]
+        shares_room = any(one.rooms & other.rooms for one, other in pairs)
+        return shares_room and not any(one.is_unrelated_to(other) for one, other in pairs)
+
+    links = {}
+    for index, candidate in candidates.items():
+        links[index] = [("column", candidate.declared_group), *(("booking", each) for each in candidate.bookings)]
+    classes: list[list[int]] = []
+    for part in connected_groups(links):
+        members = next((members for members in classes if may_join(part, members)), None)
+        if members is None:
+            classes.append(part)
+        else:
+            members.extend(part)
+    return classes
+
+
 def find_new_groups_by_titles(
-    table: DetectedTable, sections: Sequence[ImportedSection], term: TermDetails, room_finder: RoomFinder
+    table: DetectedTable,
+    sections: Sequence[ImportedSection],
+    term: TermDetails,
+    room_finder: RoomFinder,
+    builder: RequestBuilder,
 ) -> list[SectionGroup]:
     """Return the groups with a new section that the columns marked `-` in `--columns` link.
 
@@ -88,7 +155,7 @@ def find_new_groups_by_titles(
     extras = {index: role for index, role in table.extra_fields.items() if role != STATUS}
     titled = detect_extra_columns(replace(table, extra_fields=extras), has_hours=True, lacks_ends=False)
     new_indexes = {index for index, section in enumerate(sections) if section.key not in term.listed_sections}
-    groups = find_cross_listed_groups(titled, sections, term, room_finder)
+    groups = find_cross_listed_groups(titled, sections, term, room_finder, builder)
     return [group for group in groups if not new_indexes.isdisjoint(group.members)]
 
 

@@ -5,7 +5,7 @@ divides rows that were merged although both their rooms and their instructors di
 """
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from datetime import date
 from functools import reduce
 from itertools import chain, combinations, product
@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from ops.lists.ambiguous_columns import descriptive_columns
 from ops.lists.courses.extra_columns import place_columns
-from ops.lists.courses.roomless_rows import is_undecided
+from ops.lists.courses.named_instructors import NamedInstructors
 from ops.lists.courses.section_dates import RowSchedule
 from ops.lists.courses.sections import (
     ImportedSection,
@@ -25,7 +25,6 @@ from ops.lists.courses.sections import (
 from ops.lists.files.diagnostics import Diagnostics
 from ops.lists.files.tables import Row
 from ops.lists.request_builder import RequestBuilder
-from ops.lists.tables.cells import split_labels
 from ops.lists.tables.columns import cell_at, cells_at
 from ops.lists.tables.table_detection import DetectedTable
 from ops.lists.times.meeting_rows import RowTimesParser
@@ -144,10 +143,10 @@ class _RowPlaces:
 
 
 class _RowSeries(NamedTuple):
-    """A section's rows with the same rooms and instructors. `instructors` has the words of names, and of accounts."""
+    """A section's rows with the same rooms and instructors."""
 
     rooms: frozenset[str]
-    instructors: tuple[frozenset[str], ...]
+    instructors: NamedInstructors
     rows: dict[RowSchedule, list[Row]]
 
     def overlaps(self, other: _RowSeries) -> bool:
@@ -157,9 +156,7 @@ class _RowSeries(NamedTuple):
         return bool(self.rooms and other.rooms) and self.rooms.isdisjoint(other.rooms) and self.overlaps(other)
 
     def is_parallel_to(self, other: _RowSeries) -> bool:
-        # A blank cell, a surname alone or an additional co-teacher is no difference.
-        pairs = zip(self.instructors, other.instructors, strict=True)
-        return any(own - others and others - own for own, others in pairs) and self.overlaps_in_other_room(other)
+        return self.instructors.differ_from(other.instructors) and self.overlaps_in_other_room(other)
 
 
 def separate_parallel_classes(
@@ -231,18 +228,9 @@ def _find_series(
         rows_by_meeting[builder.room_keys([row]), schedule_of(row)].append(row)
     series: dict[object, _RowSeries] = {}
     for (rooms, schedule), rows in rows_by_meeting.items():
-        instructors = tuple(map(_instructor_words, builder.instructor_cells(rows)))
+        instructors = NamedInstructors.of(*builder.instructor_cells(rows))
         series.setdefault((rooms, instructors), _RowSeries(rooms, instructors, {})).rows[schedule] = rows
     return list(series.values())
-
-
-def _instructor_words(cells: Iterable[str]) -> frozenset[str]:
-    """Return the addresses and the words of names, so that `Brook, Ada` equals `Ada Brook`."""
-    words = set[str]()
-    for name in split_labels(";".join(cells).casefold()):
-        if name != "staff" and not is_undecided(name):
-            words.update(name.split() if "@" in name else words_in(name))
-    return frozenset(words)
 
 
 def _schedules_overlap(one: RowSchedule, other: RowSchedule) -> bool:

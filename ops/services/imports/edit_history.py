@@ -38,3 +38,11 @@ def is_answer_void(booking: Booking) -> bool:
         if step.reason == IMPORT_UNDONE or is_edit(step):
             return True
     return False
+
+
+def awaits_division(booking: Booking) -> bool:
+    """Return whether someone has chosen to divide a class whose sections have different instructors."""
+    question = Question.of(booking.origin) if booking.has_question else None
+    if question is None or not question.is_division_chosen:
+        return False
+    return question.follows_division or not is_answer_void(booking)

@@ -306,6 +306,7 @@ class ListImport:
             exported=self.parsed_file.exported,
             roomless_sections=self.parsed_file.roomless_sections,
             books_around_dates=True,
+            unrelated_classes=self.parsed_file.unrelated_classes,
         )
 
         def preview_on(state: Fold) -> Iterator[PlanningProgress | ListPreview]:

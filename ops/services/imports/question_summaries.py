@@ -10,7 +10,7 @@ from ops.text.dates import meeting_in_words
 from ops.text.meeting_times import join_with_and
 from ops.text.translations import Translations
 from projections.rooms.domain.moment import Moment
-from projections.rooms.domain.questions import NO_FREE_ROOM, WHOLE_ROWS, Question
+from projections.rooms.domain.questions import DIFFERENT_INSTRUCTORS, NO_FREE_ROOM, WHOLE_ROWS, Question
 from projections.rooms.domain.requirements import parse_dated_span
 from projections.rooms.domain.term_calendar import Occurrence, parse_date
 from projections.rooms.history.booking import Booking
@@ -72,6 +72,8 @@ class QuestionDescriber:
         causes = translate.table("questions.causes")
         reason = causes.get(question.cause, causes["other"])
         choices = AnswerChoices(reason, translate("questions.keep_mine"), can_use_list(question))
+        if question.cause == DIFFERENT_INSTRUCTORS:
+            return choices._replace(keep_label=translate("questions.keep_together"))
         fields = question.all_digests
         if question.cause == NO_FREE_ROOM and (HOURS in fields or DATES in fields):
             return choices._replace(

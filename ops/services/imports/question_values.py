@@ -99,7 +99,8 @@ class _ValueWords:
         return "; ".join(rows)
 
     def _row_in_words(self, row: Origin) -> str:
-        return ", ".join(filter(None, (row.name, self._times_in_words(row.times), row.room)))
+        times = self._times_in_words(row.times) if row.times.hours else ""
+        return ", ".join(filter(None, (row.name, times, row.room)))
 
     def _times_in_words(self, times: Requirements) -> str:
         calendar = self._booking.calendar

@@ -18,7 +18,7 @@ from projections.rooms.domain.headcount import headcount_as_seats
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import ALWAYS, Times
-from projections.rooms.domain.questions import KEEP_MINE, USE_LIST, Question, with_question
+from projections.rooms.domain.questions import DIFFERENT_INSTRUCTORS, KEEP_MINE, USE_LIST, Question, with_question
 from projections.rooms.domain.requested_dates import times_by_enrollment
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.columns import CONFIRMED
@@ -80,7 +80,7 @@ def can_use_list(question: Question) -> bool:
     """Return whether the list can be made to win. It cannot if, say, no room is free."""
     with suppress(ValueError):
         return Conflict(question.cause).can_be_overruled
-    return False
+    return question.cause == DIFFERENT_INSTRUCTORS
 
 
 def attempt_to_answer(key: tuple[int, str], answer: str, seq: int) -> Attempt:

@@ -14,7 +14,7 @@ from ops.config.time_zone import configured_zone, current_moment
 from ops.lists.list_options import BookedPart, ListedBooking, TermDetails
 from ops.services.imports.booked_rooms import find_booked_rooms
 from ops.services.imports.continuation import continuable_imports
-from ops.services.imports.edit_history import is_answer_void, is_by_import, is_edited_replacement
+from ops.services.imports.edit_history import awaits_division, is_answer_void, is_by_import, is_edited_replacement
 from ops.services.imports.room_history import read_requested_rooms, read_room_sources
 from ops.services.imports.unseated_meetings import read_unseated_meetings
 from ops.services.outside_accounts import university_domains
@@ -55,7 +55,8 @@ def term_details(
             time_zone=configured_zone(),
             account_domains=university_domains(config),
         )
-    cross_listed = set[str]()
+    cross_listed = defaultdict[str, frozenset[int]](frozenset)
+    sections_to_divide = set[str]()
     listed_bookings = defaultdict[tuple[int, str], list[ListedBooking]](list)
     origins = defaultdict[tuple[int, str], list[tuple[Booking, Origin]]](list)
     timed_programs = set[tuple[int, str]]()
@@ -85,8 +86,11 @@ def term_details(
             timed_programs.add((booking.faculty_id, booking.sent_program))
             if origin.name:  # a later list may have renamed the course
                 timed_programs.add((booking.faculty_id, origin.name.removesuffix(f" {requirements.group}")))
-        if names[1:]:
-            cross_listed.update(names)
+        if names[1:] and awaits_division(booking):
+            sections_to_divide.update(names)
+        elif names[1:]:
+            for name in names:
+                cross_listed[name] |= {booking.number}
         if origin and list_name in (None, origin.list_name):
             listed = ListedBooking(origin.times.hours, is_short_event(origin.times), origin.has_kept_rooms)
             faculty_ids = [faculty_id for faculty_id, _ in origin.members] or [booking.faculty_id]
@@ -98,7 +102,7 @@ def term_details(
     return TermDetails(
         calendar,
         catalog,
-        frozenset(cross_listed),
+        dict(cross_listed),
         configured_zone(),
         dict(listed_bookings),
         parts,
@@ -110,6 +114,7 @@ def term_details(
         booked_rooms=find_booked_rooms(requests),
         stored_names=frozenset(chain(sections, _further_names(history, term, requests))),
         other_lists=dict(other_lists),
+        sections_to_divide=frozenset(sections_to_divide),
     )
 
 

@@ -10,7 +10,10 @@ from projections.rooms.domain.requirements import NamedTexts
 KEEP_MINE, USE_LIST = "mine", "list"
 
 NO_FREE_ROOM: Final = "no_room"
-"""The cause of a question whose change was refused. Every other cause is a `Conflict`."""
+"""The cause of a question whose change was refused."""
+
+DIFFERENT_INSTRUCTORS: Final = "different_instructors"
+"""The cause of the question whether a combined class is to be divided. Every other cause is a `Conflict`."""
 
 WHOLE_ROWS: Final = "whole_rows"
 """The only field of a question about rows that cannot be merged field by field. It has a digest of each row."""
@@ -26,6 +29,7 @@ class Question(NamedTuple):
     - `answer`: KEEP_MINE or USE_LIST, until the next import has acted on it
     - `overruled_cause`: the cause of an earlier question that got USE_LIST, if the values then met this obstacle
     - `unbooked`: the first few sections that have no booking as long as the rows are not applied
+    - `follows_division`: it replaces a question about DIFFERENT_INSTRUCTORS that got USE_LIST
     """
 
     cause: str
@@ -36,6 +40,14 @@ class Question(NamedTuple):
     answer: str = ""
     overruled_cause: str = ""
     unbooked: tuple[str, ...] = ()
+    follows_division: bool = False
+
+    @property
+    def is_division_chosen(self) -> bool:
+        """Whether someone has chosen to divide the class, and has not given up because of an obstacle."""
+        if self.cause == DIFFERENT_INSTRUCTORS:
+            return self.answer == USE_LIST
+        return self.follows_division and self.answer != KEEP_MINE
 
     @property
     def lets_list_win(self) -> bool:
@@ -68,6 +80,8 @@ class Question(NamedTuple):
             "overruled": self.overruled_cause,
             "unbooked": self.unbooked,
         }
+        if self.follows_division:  # omitted otherwise, so that the questions of earlier releases stay unchanged
+            content["division"] = "yes"
         texts = {
             ANSWER: self.answer,
             QUESTION: json.dumps(content, ensure_ascii=False, separators=(",", ":")),
@@ -95,6 +109,7 @@ class Question(NamedTuple):
                 texts.get(ANSWER, ""),
                 str(content["overruled"]),
                 tuple(map(str, content["unbooked"])),
+                "division" in content,
             )
         except AttributeError, KeyError, RecursionError, TypeError, ValueError:
             return None

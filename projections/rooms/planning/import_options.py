@@ -74,6 +74,8 @@ class ListContext(NamedTuple):
     roomless_sections: The list covers these sections, but not the rest of their faculties, even if they are `unclear`.
     books_around_dates: Whether the sender sends `PreviewRow.elsewhere` and `Amendment.unplaced`, so that rows may get
         nearly free rooms.
+    unrelated_classes: The names of the requests whose sections have different instructors, and are combined only
+        because they already share a booking. Each gets a question.
     """
 
     history: ImportHistory = ImportHistory()
@@ -85,3 +87,4 @@ class ListContext(NamedTuple):
     exported: Collection[tuple[int, str]] | None = None
     roomless_sections: Collection[RoomlessSection] = frozenset()
     books_around_dates: bool = False
+    unrelated_classes: Collection[tuple[str, ...]] = frozenset()

@@ -178,6 +178,9 @@ class ListComparison:
         names = (name for row in rows if not row.has_similar_name for name in row.names)
         return tuple(dict.fromkeys(name for name in names if name not in self._booked_names))
 
+    def is_unrelated_class(self, row: ListRow) -> bool:
+        return row.names in self._context.unrelated_classes
+
     @cached_property
     def _booked_names(self) -> set[str]:
         return {name for booking in self._bookings if booking.is_active for name in booking.names}

@@ -25,6 +25,7 @@ from projections.rooms.planning.matching.list_row import ListRow
 from projections.rooms.planning.matching.row_changes import DATES, FACULTY, HOURS, NEEDS, ROOM, ROOMS, SEATS, SECTIONS
 from projections.rooms.planning.preview_results import ListPreview, PreviewRow, RowQuestion
 from projections.rooms.planning.trial.amendment_batches import RowAmendment, amend_in_batches
+from projections.rooms.planning.trial.division_questions import find_division_questions
 from projections.rooms.planning.trial.dry_run import NO_CORRECTION, DryRun
 
 _Key: TypeAlias = tuple[int, str]
@@ -46,6 +47,7 @@ def with_questions(dry_run: DryRun, term: str, preview: ListPreview, comparison:
     for booking in comparison.answers.kept_rows.values():
         if booking.request.key in comparison.askable:
             questions[booking.request.key] = comparison.answers.question_of(booking)
+    questions |= find_division_questions(comparison, questions)
     corrections, refused_keys = _record_questions(dry_run, term, preview, comparison, questions)
     rows = list(preview.rows)
     for index, each in asked.items():

@@ -172,7 +172,7 @@ def test_sections_are_cross_listed_only_by_a_common_room(titles, first, second, 
 
 
 def test_sections_that_already_share_a_request_stay_combined_by_a_place_that_the_term_lacks():
-    term = TermDetails(cross_listed_sections=frozenset(("Art", "Law")))
+    term = TermDetails(cross_listed_sections=dict.fromkeys(("Art", "Law"), frozenset([1])))
     imported = read("Course,Hours,Venue", "Art,Mo 8-10,Great Hall", "Law,Mo 8-10,Great Hall", details=term)
     assert [request.fit.also for request in imported.requests] == [("Law",)]
 
@@ -203,10 +203,10 @@ def test_named_rooms_are_preferred_on_request(rooms, titles, cells, expected):
 @pytest.mark.parametrize(
     ("art", "law", "is_clash"),
     [
-        ("102,30,Klee,", "102,21,Ulpian,", True),
+        ("102,30,Klee,", "102,21,,", True),
         ("102,30,,", "102,21,,", True),
-        ("999,150,Klee,", "999,51,Ulpian,", True),
-        ("102,30,Klee,", "102,20,Ulpian,", False),
+        ("999,150,Klee,", "999,51,,", True),
+        ("102,30,Klee,", "102,20,,", False),
         ("102,30,Klee,", "102,21,Klee,", False),
         ("102,30,Klee,Law", "102,21,Ulpian,", False),
     ],
