@@ -301,11 +301,15 @@ class Change:
         )
         for time in booked & wanted:
             own_rows = [row for row in rows if time in times_of_row(row)]
-            found.update(
-                _deviations_at_one_time(
-                    own_rows, [each for each in meetings if each.time == time], is_alone, keeps_rooms
-                )
-            )
+            own_meetings = [each for each in meetings if each.time == time]
+            # A parallel group takes its instructor along when its meeting is moved or cancelled by hand.
+            if week_of(time[0]) in story.edits.irregular_weeks(section):
+                present = {each.number for each in own_meetings}
+                absent = {person for each in meetings if each.number not in present for person in each.people}
+                absent -= {person for each in own_meetings for person in each.people}
+            else:
+                absent = set()
+            found.update(_deviations_at_one_time(own_rows, own_meetings, absent, is_alone, keeps_rooms))
         return found
 
     def is_after_last_day(self, section, day):
@@ -318,10 +322,10 @@ class Change:
         return any(each.requirements.last == str(last_day) for each in bookings)
 
 
-def _deviations_at_one_time(rows, meetings, is_alone, keeps_rooms):
+def _deviations_at_one_time(rows, meetings, absent_people, is_alone, keeps_rooms):
     people, accounts = {person for each in meetings for person in each.people}, {row.get("accounts") for row in rows}
     has_other_people = is_alone and None not in accounts and people - accounts
-    if accounts - {"", None} - people or has_other_people:
+    if accounts - {"", None} - people - absent_people or has_other_people:
         yield PEOPLE
     # Rows with different rooms and different instructors are different classes.
     complete = [row for row in rows if row.get("Room") and row.get("accounts")]

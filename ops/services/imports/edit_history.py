@@ -8,7 +8,11 @@ from ops.text.reasons import (
     ROW_NOT_APPLIED,
     USED_LIST,
 )
+from projections.rooms.domain.instructors import instructors_of
 from projections.rooms.domain.questions import Question
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.series import Series, dated_span_of, occurrence_of
+from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.history.booking import Booking, BookingStep
 
 
@@ -25,6 +29,25 @@ def is_edit(step: BookingStep) -> bool:
 
 def is_edited_replacement(booking: Booking) -> bool:
     return bool(booking.replaced_bookings) and any(is_edit(booking.step_at(seq)) for seq in booking.correction_seqs)
+
+
+def reassigned_dates(booking: Booking) -> set[Occurrence]:
+    """Return the moved and dated meetings whose instructors were last changed by a person."""
+    calendar = booking.calendar
+    if calendar is None or not booking.requirements.dates:
+        return set()
+    originals = Series.of(booking.requirements, calendar).moved_meetings
+
+    def instructors(requirements: Requirements, meeting: Occurrence) -> tuple[str, ...]:
+        is_moved = dated_span_of(meeting) in requirements.dates
+        return instructors_of(requirements, meeting if is_moved else originals.get(meeting, meeting), calendar)
+
+    reassigned: set[Occurrence] = set()
+    for step in map(booking.step_at, booking.revision_seqs):
+        for meeting in map(occurrence_of, booking.requirements.dates):
+            if instructors(step.before.requirements, meeting) != instructors(step.after.requirements, meeting):
+                reassigned = reassigned | {meeting} if is_edit(step) else reassigned - {meeting}
+    return reassigned
 
 
 def is_answer_void(booking: Booking) -> bool:

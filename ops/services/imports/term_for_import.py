@@ -14,7 +14,13 @@ from ops.config.time_zone import configured_zone, current_moment
 from ops.lists.list_options import BookedPart, ListedBooking, TermDetails
 from ops.services.imports.booked_rooms import find_booked_rooms
 from ops.services.imports.continuation import continuable_imports
-from ops.services.imports.edit_history import awaits_division, is_answer_void, is_by_import, is_edited_replacement
+from ops.services.imports.edit_history import (
+    awaits_division,
+    is_answer_void,
+    is_by_import,
+    is_edited_replacement,
+    reassigned_dates,
+)
 from ops.services.imports.room_history import read_requested_rooms, read_room_sources
 from ops.services.imports.unseated_meetings import read_unseated_meetings
 from ops.services.outside_accounts import university_domains
@@ -276,6 +282,7 @@ def read_import_history(history: RequestHistory, term: str) -> ImportHistory:
         last_states=last_states,
         released_meetings=unseated.released,
         requested_rooms=read_requested_rooms(history, term),
+        reassigned={booking.answered_seq: reassigned_dates(booking) for booking in revised},
     )
 
 

@@ -10,7 +10,11 @@ from projections.rooms.commands import Amendment
 from projections.rooms.decisions.field_validation import format_field_name, name_on_wire
 from projections.rooms.domain.date_scope import WHOLE, DateScope
 from projections.rooms.domain.enrollments import carry_enrollments, meeting_days, with_enrollment
-from projections.rooms.domain.instructors import amend_instructors, carry_instructors
+from projections.rooms.domain.instructors import (
+    amend_instructors,
+    carry_instructors,
+    with_instructors_for_added_meetings,
+)
 from projections.rooms.domain.limits import DATES_MAX, WEEKS_MAX
 from projections.rooms.domain.meeting_times import Hours, is_weekly, spans_of, week_mask
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
@@ -80,6 +84,8 @@ def apply_amendment_or_cancel(
         new = new._replace(**{name: getattr(old, name) for name in UNTIMED_FIELDS})
         if old.assignments:
             new = carry_instructors(old, new, calendar)
+            if amendment.hours and amendment.accounts is None:
+                new = with_instructors_for_added_meetings(old, new, calendar)
         if old.earlier_seats and calendar is not None:
             new = _merge_dated_enrollments(old, carry_enrollments(old, new, calendar), calendar)
     if amendment.accounts is not None:

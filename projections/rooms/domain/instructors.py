@@ -7,6 +7,7 @@ so that "from week 5 on" still applies if the series is extended.
 from collections.abc import Iterable, Mapping
 from datetime import timedelta
 from functools import lru_cache
+from itertools import chain
 from typing import TypeAlias
 
 from projections.rooms.domain.date_scope import DateScope
@@ -158,6 +159,24 @@ def carry_instructors(old: Requirements, new: Requirements, calendar: TermCalend
     if times == instructor_times(old):  # the same periods in another order would be logged as a change
         return new._replace(accounts=old.accounts, assignments=old.assignments)
     return with_instructors(new, times, old.accounts)
+
+
+def with_instructors_for_added_meetings(
+    old: Requirements, new: Requirements, calendar: TermCalendar | None
+) -> Requirements:
+    """Give the meetings that continue none of `old`, and that nobody teaches, to the instructors of their weeks."""
+    times = instructor_times(new)
+    pairs = chain.from_iterable(each.items() for each in find_predecessors(old, new, calendar))
+    continued = Times.of_spans(merged_spans(meeting for meeting, source in pairs if meeting != source))
+    vacant = Times.of(new.times) - Times.of(old.times) - continued - meetings_beginning_in(new, union(times.values()))
+    if not vacant:
+        return new
+    for account in new.accounts:
+        taught_weeks = 0
+        for _, _, weeks in taught_meetings(new, account).spans:
+            taught_weeks |= weeks
+        times[account] |= Times.of_spans((start, end, weeks & taught_weeks) for start, end, weeks in vacant.spans)
+    return with_instructors(new, times, new.accounts)
 
 
 def handed_over_meetings(old: Requirements, new: Requirements, calendar: TermCalendar | None) -> Times:

@@ -59,6 +59,7 @@ class ImportHistory(NamedTuple):
     - `room_sources`: how the corrected bookings got their rooms. For these, it takes precedence over `moved`
     - `cancelled_dates`: the moved and dated meetings that were cancelled by hand
     - `unseated`: the meetings that may be waiting for a room, or for a larger one
+    - `reassigned`: the moved and dated meetings that were given other instructors by hand
     - `void_answers`: they were edited after someone had answered that the list's values are to be used
     - `edited`: they replace other bookings, and someone has changed them since their import
     - `released_meetings`: the meetings whose room a person has released. An import leaves them without one
@@ -82,6 +83,7 @@ class ImportHistory(NamedTuple):
     last_states: Mapping[int, BookingState] = frozendict()
     released_meetings: MeetingsByBooking = frozendict()
     requested_rooms: Mapping[int, Collection[int]] = frozendict()
+    reassigned: Mapping[int, Collection[Occurrence]] = frozendict()
 
 
 class SupersededAllocation(NamedTuple):

@@ -80,7 +80,9 @@ class EditedParts:
         return None
 
     def _add(self, booking: TermBooking, row: ListRow | None, new_sections: Sequence[Section] = ()) -> None:
-        if booking.is_active and booking.has_origin and booking.outcome.now is not None:
+        # A request by hand for a denied row, which records its room counts, can have other times from the start.
+        may_be_edited = booking.outcome.now is not None or booking.origin.room_counts
+        if booking.is_active and booking.has_origin and may_be_edited:
             for section in (*sections_of(booking), *new_sections):
                 self._parts[section, room_kind(booking), is_exam(booking)][booking] = row
 

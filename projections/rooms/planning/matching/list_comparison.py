@@ -23,7 +23,7 @@ from projections.rooms.planning.matching.list_coverage import ListCoverage
 from projections.rooms.planning.matching.list_kinds import ListKind
 from projections.rooms.planning.matching.list_row import ListRow
 from projections.rooms.planning.matching.meeting_edits import MeetingEdits, is_booked_by_date
-from projections.rooms.planning.matching.moved_meetings import MovedMeetingMatcher
+from projections.rooms.planning.matching.moved_meetings import MeetingInstructors, MovedMeetingMatcher
 from projections.rooms.planning.matching.regrouping import Exchange, Section, sections_of
 from projections.rooms.planning.matching.returning_rows import ReleasedSections
 from projections.rooms.planning.matching.row_comparer import RowComparer
@@ -68,6 +68,7 @@ class ListComparison:
     - `settled_denials`: by index, the denial to dismiss if the row takes over a booking that was made by hand
     - `origin_updates`: by index, the amendments that only record kept rooms or a member's faculty for an unchanged row
     - `handovers`: as in `MovedMeetingMatcher`
+    - `meeting_instructors`: the instructors that rows give to moved meetings
     - `meeting_edits`: by index, the edits by hand of the bookings that get new dates
     - `unseated`: by index, the meetings of the rows' bookings that may be waiting for a room, or a larger one
     - `answers`: the answers that apply
@@ -112,6 +113,7 @@ class ListComparison:
         self.settled_denials: dict[int, tuple[int, str]] = {}
         self.origin_updates: dict[int, Amendment] = {}
         self.handovers: dict[int, dict[Occurrence, int]] = {}
+        self.meeting_instructors: list[MeetingInstructors] = []
         self.meeting_edits: dict[int, MeetingEdits] = {}
         self.unseated: dict[int, Times] = {}
         self.questioned: list[tuple[int, str]] = []
@@ -262,7 +264,9 @@ class ListComparison:
             return compared
         history = self._context.history
         released = released_bookings(self._state, self._term, self._outcomes, requests, history)
-        sections = ReleasedSections(released, self._term, history, RowIds(rows, released))
+        replacing = (each for each in compared.values() if not (each.booking or each.conflict))
+        replaced = [booking for each in replacing for booking in each.former]
+        sections = ReleasedSections(released, replaced, self._term, history, RowIds(rows, released))
         return {row.index: self._comparer.without_repeated_past(row, compared[row.index], sections) for row in rows}
 
     def _compare_untimed_rows(
@@ -360,7 +364,14 @@ class ListComparison:
         cancelled = self._context.history.cancelled_dates
         moved = MovedMeetingMatcher(self._term, self._options.since, bookings, compared, released, cancelled)
         compared.update({row.index: moved.match(row) for row in rows})
+        self.meeting_instructors = list(filter(self._may_reassign, moved.instructors))
         return moved.handovers
+
+    def _may_reassign(self, listed: MeetingInstructors) -> bool:
+        """Return False if the sender may not change the booking, or if a person chose the meeting's instructors."""
+        is_edited = listed.meeting in self._context.history.reassigned.get(listed.booking.outcome.seq, ())
+        may_amend = self._context.is_operator and self._comparer.may_amend(listed.booking)
+        return may_amend and (not is_edited or self._comparer.list_overrides_booking(listed.row))
 
     def _find_meeting_edits(
         self, rows: Sequence[ListRow], compared: dict[int, RowComparison]

@@ -5,9 +5,11 @@ The meeting stays in its class's booking. Only if the import takes it out of tha
 
 from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
+from typing import NamedTuple
 
 from projections.rooms.commands import Amendment
 from projections.rooms.domain.date_scope import date_scope
+from projections.rooms.domain.instructors import instructors_of
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import span_on_date
 from projections.rooms.domain.series import occurrence_of
@@ -22,17 +24,27 @@ from projections.rooms.planning.matching.meeting_edits import (
     meetings_after,
     with_meetings,
 )
-from projections.rooms.planning.matching.regrouping import sections_of
+from projections.rooms.planning.matching.regrouping import Section, sections_of
 from projections.rooms.planning.matching.row_changes import ACCOUNTS, ROOM, SEATS, FieldChange
 from projections.rooms.planning.matching.unstated_fields import is_exam
 from projections.rooms.planning.term_bookings import TermBooking
 from projections.rooms.state.term import Term
 
 
+class MeetingInstructors(NamedTuple):
+    """The accounts that a row names for a moved meeting of another row's booking."""
+
+    row: ListRow
+    booking: TermBooking
+    meeting: Occurrence
+    accounts: tuple[str, ...]
+
+
 class MovedMeetingMatcher:
     """The moved meetings of a term with dates, given what an import does with their bookings.
 
     `handovers` gets, by a row's index, the meetings that it takes over, each with the index of the row that loses it.
+    `instructors` gets the accounts that rows name for the meetings that stay in their bookings.
     """
 
     def __init__(
@@ -51,9 +63,16 @@ class MovedMeetingMatcher:
         self._compared = compared
         self._released = set(released)
         self.handovers: dict[int, dict[Occurrence, int]] = defaultdict(dict)
+        self.instructors: list[MeetingInstructors] = []
         self._holders: dict[Hashable, dict[Occurrence, TermBooking]] = defaultdict(dict)
         self._changing_rows: dict[TermBooking, int] = {}
+        self._new_sections: dict[TermBooking, list[Section]] = {}
         for index, comparison in compared.items():
+            # A section's further rows have its new name or faculty, even if its booking does not get them.
+            request = comparison.request
+            for booking in comparison.former:
+                if request.names[1:] == booking.names[1:]:
+                    self._new_sections[booking] = [(request.faculty_id, request.names[0])]
             if comparison.amendment or not comparison.conflict:
                 self._changing_rows |= dict.fromkeys(comparison.former, index)
         active = [booking for booking in bookings if booking.is_active]
@@ -73,6 +92,8 @@ class MovedMeetingMatcher:
             return comparison
         staying = frozenset(meeting for meeting, booking in holders.items() if self._stays(meeting, booking))
         leaving = frozenset(holders) - staying
+        for meeting in sorted(staying):
+            self._add_instructors(row, meeting, holders[meeting])
         for meeting in leaving:
             if holders[meeting] in self._changing_rows:
                 self.handovers[row.index][meeting] = self._changing_rows[holders[meeting]]
@@ -93,12 +114,20 @@ class MovedMeetingMatcher:
             return comparison
         return RowComparison(row.request, holders[first], corrections=self._differences(row, holders[first], rooms))
 
+    def _add_instructors(self, row: ListRow, meeting: Occurrence, booking: TermBooking) -> None:
+        accounts = instructors_of(row.request.requirements, meeting, self._calendar)
+        if accounts and str(meeting.day) >= self._since and self._meets(booking, meeting):
+            self.instructors.append(MeetingInstructors(row, booking, meeting, accounts))
+
     def _add_moved_meetings(self, booking: TermBooking, dates: Collection[Occurrence]) -> None:
         if not dates:
             return
         for meeting in set(dates) - listed_meetings(booking.origin.times, self._calendar):
-            for section in sections_of(booking):
+            for section in self._sections_of(booking):
                 self._holders[section, booking.room_counts][meeting] = booking
+
+    def _sections_of(self, booking: TermBooking) -> list[Section]:
+        return [*sections_of(booking), *self._new_sections.get(booking, ())]
 
     def _meetings_of(self, row: ListRow) -> Meetings:
         """A row for the whole term begins today. Others are booked as they are stated."""
@@ -120,7 +149,8 @@ class MovedMeetingMatcher:
                 continue
             if not self._meets(booking, meeting) and any(self._meets(each, meeting) for each in comparison.former):
                 continue  # the meeting was booked twice, and the other one was cancelled
-            if booking not in comparison.former and set(row.names).issubset(booking.names):
+            names = {name for _, name in self._sections_of(booking)}
+            if booking not in comparison.former and names.issuperset(row.names):
                 holders[meeting] = booking
         return holders
 

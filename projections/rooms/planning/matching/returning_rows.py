@@ -14,11 +14,25 @@ from projections.rooms.state.term import Term
 
 
 class ReleasedSections:
-    """The released bookings of a term, by the names and the row id of their sections."""
+    """The released bookings of a term, by the names and the row id of their sections.
 
-    def __init__(self, bookings: Iterable[TermBooking], term: Term, history: ImportHistory, row_ids: RowIds) -> None:
+    `replaced` are the bookings that the import is about to release, because new requests replace them.
+    """
+
+    def __init__(
+        self,
+        bookings: Iterable[TermBooking],
+        replaced: Iterable[TermBooking],
+        term: Term,
+        history: ImportHistory,
+        row_ids: RowIds,
+    ) -> None:
         self._term = term
         self._row_ids = row_ids
+        self._replaced_by_key = defaultdict[Hashable, list[TermBooking]](list)
+        for booking in replaced:
+            for key in self._keys_of(booking):
+                self._replaced_by_key[key].append(booking)
         self._bookings_by_key = defaultdict[Hashable, list[TermBooking]](list)
         for booking in bookings:
             # A booking that was undone or made by hand matters only if it has met.
@@ -32,6 +46,11 @@ class ReleasedSections:
         candidates = {booking for key in self._keys_of(row) for booking in self._bookings_by_key.get(key, ())}
         bookings = [booking for booking in candidates if self._is_same_activity(row, booking)]
         return sorted(bookings, key=lambda booking: booking.outcome.seq)
+
+    def is_being_replaced(self, row: Listed) -> bool:
+        """Return whether a row continues a booking that keeps its past meetings once the import has released it."""
+        candidates = (booking for key in self._keys_of(row) for booking in self._replaced_by_key.get(key, ()))
+        return any(self._is_same_activity(row, booking) for booking in candidates)
 
     def last_holder(self, row: Listed, bookings: Sequence[TermBooking]) -> TermBooking:
         """Return the latest of these bookings in which meetings of a row took place, or else the latest of all."""

@@ -251,6 +251,9 @@ class RowDifferences:
             corrected.add(DATES)
         if self.instructors.substitutes(booking.outcome.fit, booking.origin):  # they survive a handover
             corrected.discard(ACCOUNTS)
+        # A row with new times is pending even if it names the instructors that were set by hand.
+        if ACCOUNTS in pending and not self.instructors.differ(row.request.requirements, booking.outcome.fit):
+            corrected.discard(ACCOUNTS)
         if corrected.intersection(pending, (ACCOUNTS, INSTRUCTOR)):  # a name and its account change together
             corrected.update((ACCOUNTS, INSTRUCTOR))
         return corrected

@@ -396,9 +396,11 @@ class RowComparer:
     def _request_for_added_dates(self, row: ListRow, booking: TermBooking) -> ImportedRequest | None:
         """Return a request for the dates that a row adds to a booking which ended with its cancelled meetings."""
         calendar = self._term.calendar
-        if calendar is None or not is_single_date(booking.origin.times) or self._overlapping_manual_bookings(row):
+        if calendar is None or self._overlapping_manual_bookings(row):
             return None
         cancelled = listed_meetings(booking.origin.times, calendar)
+        if len(cancelled) != 1 and not is_single_date(booking.origin.times):  # breaks can leave a series one meeting
+            return None
         listed = listed_meetings(row.origin.times, calendar)
         added = listed_meetings(row.origin.times, calendar, self._options.since) - cancelled
         # Releasing several meetings at once cancels the class itself.
@@ -488,6 +490,8 @@ class RowComparer:
                 return self.report_conflict(row, Conflict.TERM_OVER, comparison.former, comparison.changes)
             return comparison
         if not (bookings := sections.bookings_of(row)):
+            if sections.is_being_replaced(row) and not is_over(row.origin.times, calendar, today):
+                return comparison._replace(first_day=today)
             return comparison
         first_day = sections.first_free_day(bookings, today)
         if not is_over(stated_times(comparison.request.requirements), calendar, first_day):

@@ -48,6 +48,7 @@ def stop_sections(
     comparison.rows = rows[: len(requests)]
     comparison.remainders = rows[len(requests) :]
     comparison.rows_at_risk = [index for index in comparison.rows_at_risk if index not in stops]
+    comparison.meeting_instructors = [each for each in comparison.meeting_instructors if each.row.index not in stops]
     comparison.exchanges = [each for each in comparison.exchanges if stops.keys().isdisjoint(each.indexes)]
 
     sections = {section for index in stops for section in _sections_of(rows[index].request)}

@@ -25,6 +25,7 @@ from projections.rooms.planning.trial.amendment_batches import RowAmendment, ame
 from projections.rooms.planning.trial.dry_run import NO_CORRECTION, DryRun
 from projections.rooms.planning.trial.former_rooms import restore_rooms
 from projections.rooms.planning.trial.kept_rooms import NamedRoomMove, change_rooms
+from projections.rooms.planning.trial.meeting_instructors import reassign_meetings
 from projections.rooms.planning.trial.nearly_free_changes import amend_around_dates, move_where_free
 from projections.rooms.planning.trial.replacements import (
     OTHER_PART_REFUSED,
@@ -73,6 +74,7 @@ class BookingChanges:
         self._comparisons = [*comparison.rows, *comparison.remainders]
         self._handovers = comparison.handovers
         self._meeting_edits = comparison.meeting_edits
+        self._meeting_instructors = comparison.meeting_instructors
         self._inherited = {index: row.inherited for index, row in enumerate(self._comparisons) if row.inherited}
         self._listed_enrollments = dict(comparison.listed_enrollments)
         self._listed_enrollments |= {
@@ -129,6 +131,7 @@ class BookingChanges:
         while self._seat_classes():
             self._change_bookings()
         self._record_cancelled_dates()
+        self._reassign_moved_meetings()
         self._finish_returning_rows()
         self._mark_unfinished_rows()
         self._refuse_failed_handovers()
@@ -432,6 +435,23 @@ class BookingChanges:
             correction = exact_correction(Amendment(*key), current, recorded)
             if recorded != current and self._dry_run.apply(self._term.name, correction) is None:
                 self._steps.append(correction)
+
+    def _reassign_moved_meetings(self) -> None:
+        for request in (each.booking.request for each in self._meeting_instructors):
+            self._before.setdefault(request.transaction_id, self._dry_run.booking(*request.key))
+        for correction, change, listed in reassign_meetings(self._dry_run, self._term, self._meeting_instructors):
+            self._steps.append(correction)
+            for each in listed:
+                row = self._rows[each.row.index]
+                if row.is_known:  # it would count as unchanged
+                    self._rows[each.row.index] = row._replace(
+                        former=(each.booking.as_superseded(self._term, self._options.since),),
+                        changes=[change],
+                        corrections=[other for other in row.corrections if other.field != change.field],
+                        is_amended=True,
+                        is_known=False,
+                        seq=0,
+                    )
 
     def _refuse_failed_handovers(self) -> None:
         """Do not request a moved meeting that its class still has, because the class's own change was refused."""
