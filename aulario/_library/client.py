@@ -187,6 +187,7 @@ class Client(Log):
         plan: bool = False,
         release_missing: bool = False,
         release_limit: str | float | None = None,
+        force: bool = False,
         keep: bool = False,
         whole_term: bool = False,
         list_name: str | None = None,
@@ -200,12 +201,15 @@ class Client(Log):
     ) -> ImportResult:
         """Import a term's whole list, as rows or the path of a file. With `plan`, only preview the results.
 
-        With a `release_limit` such as "25%", it raises Refused instead of releasing a larger share of the list.
+        It raises Refused instead of releasing more of the list than `release_limit`, by default "5%". Unless you pass
+        `force`, it also refuses rows that are unlike their list.
         A CSV file that is not Unicode needs an `encoding`, such as "windows-1252".
         """
         arguments = dict(locals())
         if encoding is None:  # 0.11.0 refuses this argument
             del arguments["encoding"]
+        if not force:  # likewise
+            del arguments["force"]
         if release_limit is not None:
             arguments["release_limit"] = str(release_limit)
         if week_numbers is not None:

@@ -41,8 +41,8 @@ class RequestImport:
     `read_with_all_rooms` is set if a section keeps one booking although its rows name several rooms at once.
     `unrelated_classes` is as in `ListContext`.
 
-    `column_table` is how the preview shows the columns, and `meanings` are in force. `skipped_faculty_ids` have
-    rows that a meaning skips. `answer_notes` say how kept answers are used, and `answers_to_save` changes them.
+    `column_table` is how the preview shows the columns, and `meanings` are in force.
+    `answer_notes` say how kept answers are used, and `answers_to_save` changes them.
     `answers_to_copy` only files them under the list's name, so an import that changes nothing else does not log it.
     `file_sha256` is the hash of the file's bytes, or empty for rows that came from no file.
     `exported` and `roomless_sections` are as in `ListContext`.
@@ -70,7 +70,6 @@ class RequestImport:
     unrelated_classes: frozenset[tuple[str, ...]] = frozenset()
     column_table: ColumnTable = field(default_factory=ColumnTable)
     meanings: Sequence[ValueMeaning] = ()
-    skipped_faculty_ids: frozenset[int | None] = frozenset()
     answer_notes: Sequence[Diagnostic] = ()
     answers_to_save: ImportAnswersSaved | None = None
     answers_to_copy: ImportAnswersSaved | None = None

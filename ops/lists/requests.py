@@ -138,6 +138,7 @@ def _read_source(
         _note_lost_times(source, options, sections, row_parser.notes)
 
     built = _build_requests(table, sections, builder, previous_rooms, former_keys, has_hours=has_hours)
+    skipped_rows = [row for row in whole_table.rows if row.meaning.skipped_by]
     result = replace(
         built,
         notes=row_parser.notes.all(),
@@ -147,9 +148,8 @@ def _read_source(
         file_sha256=source.sha256,
         unknown_faculties=row_parser.unknown_faculties,
         meanings=list(table.meanings.all()) if table.meanings else (),
-        skipped_faculty_ids=frozenset(row_parser.faculty_id(row) for row in whole_table.rows if row.meaning.skipped_by),
         doubtful_weeks=find_doubtful_rows(table, sections, weeks_parser.column) if has_hours else None,
-        roomless_sections=_find_roomless_sections(table, sections, left_out, row_parser),
+        roomless_sections=_find_roomless_sections(table, skipped_rows, sections, left_out, row_parser),
         rows_outside_term=find_rows_outside_term(table, sections, left_out, options),
     )
     errors = [*result.problems, *result.row_errors]
@@ -187,15 +187,16 @@ def _parse_rows_without_times(
 
 def _find_roomless_sections(
     table: DetectedTable,
+    skipped_rows: Sequence[Row],
     sections: Sequence[ImportedSection],
     left_out: Sequence[SkippedRow],
     row_parser: RequestRowParser,
 ) -> frozenset[RoomlessSection]:
-    """Return the sections of the readable rows that request nothing, such as cancelled and online ones."""
+    """Return the sections of the readable rows that request nothing, such as skipped, cancelled and online ones."""
     requested = {(row.sheet, row.line) for section in sections for row in section.rows}
     unclear = {(row.faculty_id, section_name(row.program, row.group)) for row in left_out}
     roomless = set()
-    for row in table.rows:
+    for row in (*table.rows, *skipped_rows):
         if (row.sheet, row.line) in requested:
             continue
         faculty_id = row_parser.faculty_id(row)

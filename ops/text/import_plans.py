@@ -1,7 +1,7 @@
 """Describe the plan of an import, for terminals and pages."""
 
 from collections.abc import Iterator, Sequence
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 from ops.text.dates import date_in_words, requested_times_in_words
 from ops.text.meeting_times import hours_with_full_day_names, join_with_and
@@ -12,9 +12,6 @@ from projections.rooms.domain.requirements import ANY, Requirements, display_nam
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.planning.preview_results import ListPreview, PreviewRow
 from projections.rooms.planning.solver.plan_types import Cause, Plan, Unassigned
-
-_MISSING_MIN: Final = 10
-"""With fewer missing sections, the preview shows at a glance what a list lacks."""
 
 
 class FullSlotText(NamedTuple):
@@ -53,32 +50,6 @@ def outcome_in_words(preview: ListPreview, translate: Translations) -> str:
     elif preview.listed_crowded_count:
         sentences.append(translate("plan.crowded_in_list", count=preview.listed_crowded_count))
     return " ".join(sentences)
-
-
-def unrelated_list_warning(
-    preview: ListPreview, term: str, translate: Translations, *, has_release_limit: bool = False
-) -> str:
-    """Return a warning if a list matches almost none of its earlier sections or releases many, or else ""."""
-    warning = _describe_unrelated_list(preview, term, translate)
-    if warning and preview.withdrawn_bookings and not has_release_limit:
-        return f"{warning} {translate('imports.use_release_limit')}"
-    return warning
-
-
-def _describe_unrelated_list(preview: ListPreview, term: str, translate: Translations) -> str:
-    # Changed rows are no match, because another term's list has many of the same courses at other times.
-    unchanged = sum(row.is_known and not row.former for row in preview.rows)
-    paired = sum(row.is_known or bool(row.former) for row in preview.rows)
-    missing = len(preview.missing)
-    total = paired + missing
-    matches_little = missing >= max(_MISSING_MIN, total / 4) and unchanged <= total / 10
-    is_excerpt = paired == len(preview.rows) and not preview.withdrawn_bookings  # such as a few corrected rows
-    if matches_little and not is_excerpt:
-        return translate("imports.unrelated_list", count=unchanged, total=total, term=term, missing=missing)
-    if preview.withdrawn_bookings and missing >= _MISSING_MIN and missing > total / 4:
-        released = preview.release_count  # includes the sections that leave cross-listed classes
-        return translate("imports.incomplete_list", total=paired + released, term=term, missing=released)
-    return ""
 
 
 def first_day_in_words(preview: ListPreview, translate: Translations) -> str:

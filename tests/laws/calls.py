@@ -115,8 +115,15 @@ class Caller:
         may_undo = denials.may_undo_placement(self.history, booking)
         return may_undo and self._send(denials.plan_offer_undo(self.history, self.actor, booking, "test"))
 
-    def import_rows(self, rows, releases_missing):
-        sections = SectionsToImport(TERM, msgspec.convert(rows, list[Section]), releases_missing=releases_missing)
+    def import_rows(self, rows, releases_missing, list_name=""):
+        sections = SectionsToImport(
+            TERM,
+            msgspec.convert(rows, list[Section]),
+            releases_missing=releases_missing,
+            list_name=list_name,
+            force=True,
+            release_limit="100",
+        )
         with self.sender.for_list(check_sections(self.history, self.config, self.actor, sections)) as sender:
             result = import_sections(LocalImportLog(self.log), self.config, lambda: self.actor, sections, sender)
         lines = [{"line": line, "change": row.change} for line, row in enumerate(result.sections, 2)]

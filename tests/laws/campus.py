@@ -44,6 +44,9 @@ SETUP = OPEN_TERM, ("term", "dates", TERM, str(FIRST_DAY), str(LAST_DAY))
 ID_SOURCE = Random()
 """The source of UUIDs. A history seeds it, so that it can be repeated."""
 
+NEW_VERSION = "--force", "--release-limit", "100"
+"""Most changes make a list of a few rows unlike its last version."""
+
 
 class Outcome(NamedTuple):
     """The exit status of a command or a call, and what it printed."""

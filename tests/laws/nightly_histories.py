@@ -4,9 +4,9 @@ import traceback
 from pathlib import Path
 
 from tests.laws.calls import make_call
-from tests.laws.campus import FIRST_DAY, ID_SOURCE, OPEN_TERM, TERM, opened_campus, run_command
+from tests.laws.campus import FIRST_DAY, ID_SOURCE, NEW_VERSION, OPEN_TERM, TERM, opened_campus, run_command
 from tests.laws.histories import Failure
-from tests.laws.nightly_laws import LAWS, BookedMeeting, Import, find_idle_meetings, has_two_readings
+from tests.laws.nightly_laws import LAWS, BookedMeeting, Import
 from tests.laws.nightly_lists import CLASSES, COURSES, EXAMS, NEW_EXAM_WEEKS_MAX, WEEK_COUNT, Slot, day_in
 from tests.laws.timetable import read_timetable, week_of
 
@@ -27,7 +27,6 @@ class NightlyHistory:
         ID_SOURCE.seed("lists")
         self._empty_campus, self._campus = empty_campus, empty_campus.copy()
         self.lists, self.outcomes, self.failure = [], [], None
-        self.excused_bookings = set()
         self._latest, self._kind_of_booking, self._booked = {}, {}, []
         for sent in lists:
             self.lists.append(sent)
@@ -41,7 +40,7 @@ class NightlyHistory:
     def _send(self, sent):
         self._campus.connect(f"{sent.day} 05:00")
         if sent.is_json:
-            outcome = make_call("import_rows", "", sent.json_rows, sent.releases_missing)
+            outcome = make_call("import_rows", "", sent.json_rows, sent.releases_missing, sent.name)
         else:
             Path("list.csv").write_text(sent.text)
             outcome = run_command(*_command_of(sent), "-o", "json")
@@ -65,11 +64,6 @@ class NightlyHistory:
                 yield Failure(name, text)
         if not self.outcomes[-1].stdout:
             yield Failure("refused", f"the whole list was refused: {self.outcomes[-1].stderr}")
-        for meeting in find_idle_meetings(run):
-            if has_two_readings(run, meeting):
-                self.excused_bookings.add(meeting.number)
-            if meeting.number not in self.excused_bookings:
-                yield Failure("idle", f"{meeting}, is no longer listed")
 
     def shrink(self):
         """Return a history in which the same law fails, after one attempt to omit each course and each list."""
@@ -99,7 +93,17 @@ class NightlyHistory:
 
 
 def _command_of(sent):
-    return "import", "list.csv", "--faculty", "1", "--yes", *["--release-missing"] * sent.releases_missing
+    name = ("--list", sent.name) if sent.name else ()
+    return (
+        "import",
+        "list.csv",
+        "--faculty",
+        "1",
+        "--yes",
+        *NEW_VERSION,
+        *name,
+        *["--release-missing"] * sent.releases_missing,
+    )
 
 
 def _describe_outcome(outcome):

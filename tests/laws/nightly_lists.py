@@ -1,7 +1,7 @@
-"""Draw a term in which one faculty sends a list of classes and a list of exams each night, both without `--list`.
+"""Draw a term in which one faculty sends a list of classes and a list of exams each night. Only the exams have a name.
 
-The lists never depend on the importer's results. They stay within the manual's limits for unnamed lists: an exam is
-first listed with at most three weeks and grows to at most six, and the list of classes has no make-up dates.
+The lists never depend on the importer's results. An exam is first listed with at most three weeks
+and grows to at most six.
 """
 
 import json
@@ -93,6 +93,10 @@ class NightlyList(NamedTuple):
     releases_missing: bool = False
     day: date = FIRST_DAY
     entries: tuple[Entry, ...] = ()
+
+    @property
+    def name(self):
+        return EXAMS if self.kind == EXAMS else ""
 
     @property
     def json_rows(self):

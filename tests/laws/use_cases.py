@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from tests.laws.calls import make_call
-from tests.laws.campus import LAST_DAY, TERM, run_command
+from tests.laws.campus import LAST_DAY, NEW_VERSION, TERM, run_command
 from tests.laws.course_list import WEEKDAYS, CourseList, changed_aspects, overlap, times_of
 from tests.laws.timetable import ASPECTS, DETAILS, EXAM, PEOPLE, ROOM, SIZE, TIME, differences, section_of
 
@@ -74,7 +74,9 @@ class UseCases:
 
     def import_list(self, rows, columns, options):
         listed = CourseList(rows, columns, options)
-        return Action(self._named_by(listed), ("import", "list.csv", "--yes", *options, *JSON), listed=listed)
+        return Action(
+            self._named_by(listed), ("import", "list.csv", "--yes", *NEW_VERSION, *options, *JSON), listed=listed
+        )
 
     def import_after_crash(self, rows, columns, options, choice):
         return self.import_list(rows, columns, options)._replace(crashes_after=2 + choice)

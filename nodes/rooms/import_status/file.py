@@ -29,7 +29,7 @@ _RunId = Annotated[str, msgspec.Meta(pattern="^[0-9a-f]{32}$")]
 
 
 class _Content(msgspec.Struct):
-    format: Literal[1]
+    format: Literal[1, 2]
     imports: list[ImportStatus]
     running: dict[_RunId, ImportStatus]
 
@@ -95,7 +95,7 @@ def _read(data: Path) -> _Content:
     try:
         return msgspec.json.decode((data / IMPORT_STATUS_FILE).read_bytes(), type=_Content)
     except OSError, ValueError, msgspec.DecodeError:
-        return _Content(1, [], {})
+        return _Content(2, [], {})
 
 
 @contextmanager
@@ -103,6 +103,7 @@ def _updating(data: Path) -> Iterator[_Content]:
     """Yield the file's content for changes, and then store it. Killed imports have become ordinary statuses."""
     with _locked_directory(data):
         content = _read(data)
+        content.format = 2
         killed_ids = [path.name.split(".")[1] for path in data.glob(_lock_path(data, "*").name)]
         killed_ids = [run_id for run_id in killed_ids if _was_killed(data, run_id)]
         for run_id, status in list(content.running.items()):

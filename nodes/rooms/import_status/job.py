@@ -9,6 +9,10 @@ from nodes.rooms.import_status.model import ImportOutcome, ImportStatus
 
 _CAUSES: Final = {
     ImportOutcome.OVER_LIMIT: "it would release {released} of {total} sections",
+    ImportOutcome.OTHER_LIST: "its file seems to be another list",
+    ImportOutcome.OTHER_NAME: "its list was imported under another name",
+    ImportOutcome.RENAMED: "it lacks {released} of {total} sections, and adds others",
+    ImportOutcome.RESCHEDULED: "it would give new times to {released} of {total} sections",
     ImportOutcome.UNREADABLE: "its list could not be read",
     ImportOutcome.REFUSED: "it was refused",
     ImportOutcome.UNFINISHED: "it did not finish",

@@ -15,6 +15,8 @@ _FAILURE_PRIORITY_S: Final = 7 * 24 * 3600
 _ENDED_TERM_FAILURE_S: Final = 7 * 24 * 3600
 """How long a failure in an ended term counts. A job that still runs renews it, and a removed job stops alerting."""
 
+_SAME_NIGHT_S: Final = 12 * 3600
+
 _Timestamp = Annotated[float, msgspec.Meta(ge=0, le=2**37)]
 """Seconds since the Unix epoch. The bound keeps a damaged value within the range of `datetime`."""
 
@@ -22,9 +24,25 @@ _Timestamp = Annotated[float, msgspec.Meta(ge=0, le=2**37)]
 class ImportOutcome(StrEnum):
     IMPORTED = "imported"
     OVER_LIMIT = "over_limit"
+    OTHER_LIST = "other_list"
+    OTHER_NAME = "other_name"
+    RENAMED = "renamed"
+    RESCHEDULED = "rescheduled"
     UNREADABLE = "unreadable"
     REFUSED = "refused"
     UNFINISHED = "unfinished"
+
+
+UNLIKE_OUTCOMES: Final = frozenset(
+    {
+        ImportOutcome.OVER_LIMIT,
+        ImportOutcome.OTHER_LIST,
+        ImportOutcome.OTHER_NAME,
+        ImportOutcome.RENAMED,
+        ImportOutcome.RESCHEDULED,
+    }
+)
+"""The refusals of a file that is unlike its list."""
 
 
 class ImportStatus(msgspec.Struct, frozen=True):
@@ -33,10 +51,11 @@ class ImportStatus(msgspec.Struct, frozen=True):
     - `sender`: a digest of the name of the key or token
     - `faculty_ids`: the list's faculties; empty if they are unknown, because its file could not be read
     - `time_s`: when it ended or, if it was killed, when it last wrote its status
-    - `released`, `total`: for OVER_LIMIT, how many of the list's bookings it would have released
+    - `released`, `total`: for `UNLIKE_OUTCOMES`, how many of the list's bookings it would have released or changed
     - `problems`: for IMPORTED, the number of rows that were not applied and that only its output shows
     - `last_success_s`, `last_error_s`: of this import and those that it replaces, or 0
     - `is_term_over`: whether the term had ended when the import began
+    - `file`: a digest of the file's name or, if it has none, of its content
     """
 
     term: str
@@ -51,6 +70,7 @@ class ImportStatus(msgspec.Struct, frozen=True):
     last_success_s: _Timestamp = 0
     last_error_s: _Timestamp = 0
     is_term_over: bool = False
+    file: str = ""
 
     @property
     def has_failed(self) -> bool:
@@ -68,8 +88,16 @@ class ImportStatus(msgspec.Struct, frozen=True):
         # One sender may import each faculty's list under the same name, and one's success must not hide a refusal.
         has_common_faculty = not earlier.faculty_ids or not set(earlier.faculty_ids).isdisjoint(self.faculty_ids)
         # A job that wrote to an ended term is repaired by sending its list to another term.
-        term = earlier.term if earlier.is_term_over else self.term
-        return (term, self.list_name, self.sender) == earlier.key and has_common_faculty
+        has_same_term = earlier.is_term_over or self.term == earlier.term
+        if not (has_same_term and self.sender == earlier.sender and has_common_faculty):
+            return False
+        if earlier.outcome in UNLIKE_OUTCOMES and earlier.file and earlier.file == self.file:
+            return True  # it may have got a name
+        # Two files without names are sent as one list, and the success of one must not hide the other's refusal.
+        is_same_night = self.time_s - earlier.time_s < _SAME_NIGHT_S
+        if earlier.outcome == ImportOutcome.OTHER_LIST and not self.has_failed and is_same_night:
+            return False
+        return self.list_name == earlier.list_name
 
 
 def latest_statuses(statuses: Iterable[ImportStatus]) -> list[ImportStatus]:

@@ -20,6 +20,7 @@ class ImportCall(msgspec.Struct):
     plan: bool = False
     release_missing: bool = False
     release_limit: str | None = None
+    force: bool = False
     keep: bool = False
     whole_term: bool = False
     list_name: str | None = None

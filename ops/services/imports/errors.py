@@ -1,7 +1,13 @@
 """The errors of imports and their undo."""
 
+from typing import Final
+
+from nodes.rooms.import_status.model import ImportOutcome
 from ops.errors import REFUSED, UNREACHABLE, OperationError
 from projections.rooms.commands import LIMIT_REACHED
+lazy from ops.services.imports.unlike_lists import ListDoubt
+
+UNLIKE_LIST: Final = "UNLIKE_LIST"
 
 
 class ImportRefused(OperationError):
@@ -16,16 +22,16 @@ class ImportRefused(OperationError):
         return type(self), (str(self), self.code, self.field)
 
 
-class ReleaseLimitReached(ImportRefused):
-    """An import would release `released` of its list's `total` bookings, which its release limit does not allow."""
+class UnlikeList(ImportRefused):
+    """A file is unlike the list that it would continue."""
 
-    def __init__(self, message: str, released: int, total: int) -> None:
-        super().__init__(message, LIMIT_REACHED, "release_limit")
-        self.released = released
-        self.total = total
+    def __init__(self, message: str, doubt: ListDoubt) -> None:
+        is_over_limit = doubt.cause == ImportOutcome.OVER_LIMIT
+        super().__init__(message, *((LIMIT_REACHED, "release_limit") if is_over_limit else (UNLIKE_LIST, "list")))
+        self.doubt = doubt
 
     def __reduce__(self) -> tuple[object, ...]:
-        return type(self), (str(self), self.released, self.total)
+        return type(self), (str(self), self.doubt)
 
 
 class ImportInterrupted(OperationError):

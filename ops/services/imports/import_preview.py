@@ -92,10 +92,8 @@ def preview_import(
 
 def unreadable_row_sections(parsed_file: RequestImport) -> frozenset[tuple[int | None, str]]:
     """Return the sections that the rows which could not be read stand for, as in `ListContext.unclear`."""
-    # An entry without a name keeps a faculty in the list although all its rows are skipped.
-    faculties = {(faculty_id, "") for faculty_id in parsed_file.skipped_faculty_ids}
     renamed = {(faculty_id, name_key(name)) for row in parsed_file.skipped_rows for faculty_id, name in row.former_keys}
-    return frozenset(map(unreadable_row_section, parsed_file.skipped_rows)) | faculties | renamed
+    return frozenset(map(unreadable_row_section, parsed_file.skipped_rows)) | renamed
 
 
 def unreadable_row_section(row: SkippedRow) -> tuple[int | None, str]:

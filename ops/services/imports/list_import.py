@@ -17,7 +17,7 @@ from ops.services.imports.booked_dates import read_booked_dates
 from ops.services.imports.bulk_submit import BulkSubmission
 from ops.services.imports.continuation import export_digest, import_digest
 from ops.services.imports.ended_term import refuse_ended_term
-from ops.services.imports.errors import ReleaseLimitReached
+from ops.services.imports.errors import UnlikeList
 from ops.services.imports.import_preview import (
     PlanningProgress,
     preview_import,
@@ -32,10 +32,17 @@ from ops.services.imports.preview_mismatches import (
     PreviewMismatch,
     find_mismatch_cause,
 )
-from ops.services.imports.release_limit import ReleaseCount, count_logged_releases, count_releases
+from ops.services.imports.release_limit import (
+    DEFAULT_RELEASE_LIMIT,
+    ReleaseCount,
+    count_logged_releases,
+    count_releases,
+)
 from ops.services.imports.term_for_import import read_import_history, sections_corrected_since_preview
+from ops.services.imports.unlike_lists import ListDoubt, find_doubt
 from ops.services.plans import Actor
 from ops.text.formatting import format_count
+from ops.text.translations import get_translations
 from projections.rooms.commands import LIMIT_REACHED, RULE_VIOLATION, TERM_CLOSED, UNKNOWN_TERM, Result
 from projections.rooms.directory.events import RowsLeftOut
 from projections.rooms.history.store import RequestHistory
@@ -77,8 +84,8 @@ class ListImport:
     - `preview`: the result of `plan`; nothing can be sent without one
     - `mismatches`: the results that differ from the preview, each with its cause
     - `was_outdated`: whether another import changed the term between the preview and the start of this one
-    - `release_limit`: the percentage of the list's bookings that it may release. It is not among the `options`, whose
-      digest identifies a retry
+    - `release_limit`: the percentage of the list's bookings that it may release, if it is not the default
+    - `force`: whether it may be unlike its list otherwise. Neither is among the `options`, which identify a retry
     """
 
     log: ImportLog
@@ -95,13 +102,11 @@ class ListImport:
     mismatches: list[tuple[PreviewMismatch, MismatchCause]] = field(default_factory=list)
     was_outdated: bool = False
     release_limit: Decimal | None = None
+    force: bool = False
     _releasable_ids: frozenset[str] | None = None
 
     is_in_foreground: ClassVar[bool] = False
     """Whether signals and unanswered rows stop the import. Otherwise it continues after a failover."""
-
-    release_limit_name: ClassVar[str] = "release_limit"
-    """The front end's name for `release_limit`, for messages."""
 
     def plan(self, earlier: ListPreview | None = None) -> ListPreview:
         """Plan and dry-run the rows. They keep the rooms of an `earlier` preview where possible.
@@ -164,25 +169,39 @@ class ListImport:
         has_new_rows = self.preview is not None and bool(self.preview.rows_to_send)
         return f"{warnings[0]}; nothing was sent" if warnings and has_new_rows else None
 
-    def find_release_refusal(self, preview: ListPreview) -> ReleaseLimitReached | None:
-        """Return the error to raise instead of sending a preview that releases more than `release_limit` allows."""
-        if self.release_limit is None:
-            return None
+    def find_doubt(self, preview: ListPreview) -> ListDoubt | None:
+        """Return why a preview may not be sent until someone confirms that the file is a new version of its list."""
         count = count_releases(preview)
-        if not count.released:
-            return None
-        # The part that an interruption leaves may be within the limit although the whole import is not.
-        if preview.continuable and (import_id := self._continued_id(preview.continuable, preview.options)):
+        # An import that has begun was like its list then, but the part that remains may be within the limit although
+        # the whole is not.
+        import_id = self._continued_id(preview.continuable, preview.options) if preview.continuable else ""
+        if import_id and count.released:
             earlier_count = self.log.query(partial(count_logged_releases, import_id=import_id))
             count = ReleaseCount(count.released + earlier_count, count.total + earlier_count)
-        if not count.exceeds(self.release_limit):
-            return None
-        message = (
-            f"the import would release {count.released} of the list's {count.total} sections, which exceeds the limit "
-            f"of {self.release_limit:f}%; {'nothing was sent' if self.submission is None else 'it was stopped'}. "
-            f"Check that the export is complete, and if it is, import it once without {self.release_limit_name}"
+        limit = DEFAULT_RELEASE_LIMIT if self.release_limit is None else self.release_limit
+        return find_doubt(preview, count, limit, is_forced=self.force or bool(import_id or self.submission))
+
+    def confirm_new_version(self) -> None:
+        """Record that a person who saw the preview takes the file for a new version of its list."""
+        self.force = True
+        if self.release_limit is None:
+            self.release_limit = Decimal(100)
+
+    def refuse(self, doubt: ListDoubt) -> UnlikeList:
+        """Return the error to raise instead of sending."""
+        result = "Nothing was sent" if self.submission is None else "The import was stopped"
+        return UnlikeList(f"{doubt.in_words(get_translations('en'))} {result}.{self.advise(doubt)}", doubt)
+
+    def advise(self, doubt: ListDoubt) -> str:
+        """Say how to send a refused file on purpose."""
+        options = ["force=true"] if doubt.needs_force else []
+        options += [f"release_limit={doubt.needed_limit}"] if doubt.needed_limit else []
+        naming = "that list, give its name" if doubt.former_name else "another list, give it a name"
+        confirming = "To rename that list" if doubt.former_name else "If it is a new version"
+        return (
+            f" If it is {naming} in `list`, or in Python's `list_name`. {confirming}, which releases "
+            f"{format_count(doubt.released, 'section')}, send it once with {' and '.join(options)}."
         )
-        return ReleaseLimitReached(message, count.released, count.total)
 
     def find_overwritten_corrections(self) -> list[str]:
         """Return the sections that the import would change or release, and that were corrected since its preview."""
@@ -228,7 +247,7 @@ class ListImport:
     def send(self, submission: BulkSubmission, *, is_unattended: bool) -> None:
         """Send until every row has a result, or the import cannot continue. Raises what `BulkSubmission.send` does.
 
-        It also raises ReleaseLimitReached for a new plan. The caller checks the first, with `find_release_refusal`.
+        It also raises UnlikeList if a new plan releases too much. The caller checks the first, with `find_doubt`.
         """
         # Once this import has started, earlier ones can add nothing. But what they added since its preview would make a
         # changed row look new, and book it twice.
@@ -283,8 +302,8 @@ class ListImport:
         preview = self.replan(options, submission.preview)
         if preview is None:
             return False
-        if refusal := self.find_release_refusal(preview):
-            raise refusal
+        if doubt := self.find_doubt(preview):
+            raise self.refuse(doubt)
         submission.adopt_preview(preview)
         return True
 

@@ -2,6 +2,7 @@
 
 import re
 from decimal import Decimal
+from math import ceil
 from typing import Final, NamedTuple
 
 from ops.text.reasons import ROW_MISSING
@@ -11,7 +12,10 @@ from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.preview_results import ListPreview, PreviewRow
 from projections.rooms.planning.row_dates import is_over
 
-ALWAYS_ALLOWED_MAX: Final = 19
+DEFAULT_RELEASE_LIMIT: Final = Decimal(5)
+"""In real nightly exports, no complete one lacked more than 4%, and most incomplete ones lacked more than 5%."""
+
+ALWAYS_ALLOWED_MAX: Final = 4
 """A small list can lose a large share of its sections on an ordinary night."""
 
 _PERCENTAGE: Final = re.compile(r"(?P<number>[0-9]{1,9}(?:[.,][0-9]{1,9})?)\s*(?P<sign>%?)")
@@ -22,6 +26,11 @@ class ReleaseCount(NamedTuple):
 
     released: int
     total: int
+
+    @property
+    def percent(self) -> int:
+        """The lowest whole limit that allows the releases."""
+        return ceil(100 * self.released / self.total)
 
     def exceeds(self, limit_percent: Decimal) -> bool:
         return self.released > ALWAYS_ALLOWED_MAX and 100 * self.released > limit_percent * self.total

@@ -39,10 +39,9 @@ from ops.services.imports.section_list_parser import (
     without_left_out_rows,
 )
 from ops.services.imports.section_results import ImportResult, build_import_result
-from ops.services.imports.status_recording import ImportRecorder
+from ops.services.imports.status_recording import ImportRecorder, ListSource
 from ops.services.imports.term_for_import import stored_receipts
 from ops.services.plans import Actor
-from ops.text.import_plans import unrelated_list_warning
 from ops.text.translations import get_translations
 from projections.rooms.commands import ACCEPTED, ACK_TIMEOUT, DENIED, LIMIT_REACHED, TERM_CLOSED, UNAVAILABLE
 from projections.rooms.history.store import RequestHistory
@@ -68,6 +67,7 @@ class SectionsToImport(NamedTuple):
     spread: bool = False
     week_numbers: str | None = None
     release_limit: str | None = None
+    force: bool = False
 
 
 def check_sections(
@@ -105,9 +105,12 @@ def import_sections(
     `get_actor` is called again after each plan, because roles may be revoked in the meantime. Raises Forbidden,
     InvalidInput or ImportRefused; after another OperationError, the same call continues the import.
     """
-    is_recorded = sender is not None and sections.releases_missing
     recorder = ImportRecorder(
-        config, get_actor(), sections.term, sections.list_name, sections.faculty, is_enabled=is_recorded
+        config,
+        get_actor(),
+        ListSource(sections.term, sections.list_name, sections.faculty, sections.file or repr(sections.rows).encode()),
+        is_unattended=sender is not None,
+        is_complete=sections.releases_missing,
     )
     with recorder.recording():
         return _plan_and_send(log, config, get_actor, sections, sender, on_send, recorder)
@@ -150,6 +153,7 @@ def _plan_and_send(
         options,
         sections.whole_term,
         release_limit=_parse_release_limit(sections),
+        force=sections.force,
         check_permission=check_permission,
     )
     recorder.follow(job)
@@ -167,9 +171,9 @@ def _plan_and_send(
     if (limit := job.exceeded_limit) is not None:
         detail = f"{limit.requests} of the requests would exceed a limit: {limit.reason}"
         raise ImportRefused(detail, LIMIT_REACHED, "file" if is_file else f"sections[{limit.line - 1}]")
-    release_refusal = job.find_release_refusal(preview)
-    if sender is not None and release_refusal is not None:
-        raise release_refusal
+    doubt = job.find_doubt(preview) if job.term_refusal is None else None
+    if sender is not None and doubt is not None:
+        raise job.refuse(doubt)
     if sender is not None and job.term_refusal is None:
         on_send(len(job.requests))
         submission = job.prepare_submission(sender)
@@ -177,19 +181,9 @@ def _plan_and_send(
         receipts = log.query_after(partial(_read_receipts, submission), submission.last_receipt, submission.preview.seq)
         _require_final_results(submission)
     report = ImportReport(job.parsed_file, preview, get_translations("en"), submission)
-    warning = _describe_doubts(job, preview, release_refusal)
+    warning = None if doubt is None else str(job.refuse(doubt))
     parsed_list = _with_room_notes(sections.rows, parsed_list, report, RoomFinder(reader.details.catalog))
     return build_import_result(sections.rows, parsed_list, report, preview, receipts, submission, warning)
-
-
-def _describe_doubts(job: ListImport, preview: ListPreview, refusal: ImportRefused | None) -> str | None:
-    """Return the result's `warning`. A preview's includes the `refusal` that the import would get."""
-    has_limit = job.release_limit is not None
-    warning = unrelated_list_warning(preview, job.term, get_translations("en"), has_release_limit=has_limit)
-    if refusal is not None:
-        text = str(refusal)
-        warning += f" {text[0].upper()}{text[1:]}."
-    return warning.strip() or None
 
 
 def _with_room_notes(

@@ -15,7 +15,6 @@ from ops.services.imports.import_results import ImportReport, RowKind
 from ops.services.imports.section_list_parser import ParsedList, Section
 from ops.services.json_types import Receipt, to_api_receipt
 from ops.text.amendments import summarize_meetings
-from ops.text.list_kinds import other_list_notes
 from ops.text.translations import get_translations
 from projections.rooms.commands import CANCELED
 from projections.rooms.domain.dated_times import DatedTimes
@@ -96,7 +95,7 @@ class ImportResult(msgspec.Struct):
         str | None, Meta(description="The id to undo it with; null if it sent nothing and is not `repeated`.")
     ] = None
     warning: Annotated[
-        str | None, Meta(description="Set if the list seems cut short or for another term, or exceeds `release_limit`.")
+        str | None, Meta(description="In a preview, why the import would be refused as unlike its list.")
     ] = None
     notes: Annotated[list[str], Meta(description="How the list was read, including warnings and skipped rows.")] = []
     missing_members: list[MissingMember] = []
@@ -126,7 +125,6 @@ def build_import_result(
         results = [*report.rows, *report.unreadable_rows]
         row_ids = [*(each.row_id or None for each in parsed_file.requests), *(None for _ in report.unreadable_rows)]
         notes = list(map(str, (*parsed_file.notes, *parsed_file.answer_notes)))
-    notes += other_list_notes(preview, get_translations("en"))
     for index, result in enumerate(results):
         receipt = result.result.receipt if isinstance(result.result, Res) else None
         receipt = receipt or receipts.get(result.transaction_id or "")

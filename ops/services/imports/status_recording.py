@@ -3,18 +3,19 @@
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from hashlib import sha256
+from typing import NamedTuple
 
 from msgspec.structs import replace
 
 from nodes.config import today
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.import_status.file import RunningImport, read_import_statuses
-from nodes.rooms.import_status.model import ImportOutcome, ImportStatus
+from nodes.rooms.import_status.model import UNLIKE_OUTCOMES, ImportOutcome, ImportStatus
 from ops.config import time_zone
 from ops.errors import REFUSED, USAGE, classify_error
 from ops.lists.request_import import RequestImport
 from ops.services.errors import Forbidden
-from ops.services.imports.errors import ReleaseLimitReached
+from ops.services.imports.errors import UnlikeList
 from ops.services.imports.left_out_recording import is_problem_without_question
 from ops.services.imports.list_import import ListImport, find_file_error
 from ops.services.imports.permissions import requestable_faculties
@@ -22,33 +23,38 @@ from ops.services.plans import Actor
 from projections.rooms.planning.preview_results import ListPreview
 
 
-class ImportRecorder:
-    """Records one import in the directories of this machine's servers. A failure to write never fails the import.
+class ListSource(NamedTuple):
+    """What is known about a list before it is read. `file` is the name of its file, or else its content."""
 
-    Run the import within `recording`, and call `follow` once its list has been read. Unless `is_enabled`, they do
-    nothing.
+    term: str
+    list_name: str
+    faculty_id: int | None
+    file: bytes
+
+
+class ImportRecorder:
+    """Records an unattended import in the directories of this machine's servers. A failure to write never fails it.
+
+    Run the import within `recording`, and call `follow` once its list has been read. An import that is not of a
+    complete list may be a one-off, so it counts only if its list or its term refuses it, or if it ends such a failure.
     """
 
     def __init__(
-        self,
-        config: ClusterConfig,
-        actor: Actor,
-        term: str,
-        list_name: str,
-        faculty_id: int | None,
-        *,
-        is_enabled: bool,
+        self, config: ClusterConfig, actor: Actor, source: ListSource, *, is_unattended: bool, is_complete: bool
     ) -> None:
-        directories = [server.data for server in config.servers] if is_enabled else []
+        directories = [server.data for server in config.servers] if is_unattended else []
         self._entries = [RunningImport(data) for data in directories]
+        self._is_complete = is_complete
         self._job: ListImport | None = None
-        # The servers publish the status without authentication, and a token may be named after a person.
-        status = ImportStatus(term, list_name, sha256(actor.name.encode()).hexdigest()[:16])
-        if last_day := config.logged.last_days.get(term):
+        # The servers publish the status without authentication, and a token or file may be named after a person.
+        status = ImportStatus(source.term, source.list_name, _digest(actor.name.encode()), file=_digest(source.file))
+        if last_day := config.logged.last_days.get(source.term):
             status = replace(status, is_term_over=last_day < str(time_zone.today()))
+        self._stored = read_import_statuses(*directories)
+        faculty_id = source.faculty_id
         # The list may turn out to be unreadable. Its faculties are then the given one, if the sender acts for it, or
         # those of the sender's only list with this name.
-        earlier = [each for each in read_import_statuses(*directories) if each.key == status.key]
+        earlier = [each for each in self._stored if each.key == status.key]
         if faculty_id is not None and faculty_id in requestable_faculties(config, actor):
             status = replace(status, faculty_ids=(faculty_id,))
         elif len(earlier) == 1:
@@ -66,9 +72,15 @@ class ImportRecorder:
             final_status = self._status_after_error(error)
             raise
         finally:
-            for entry in self._entries:
+            final_status = _stamped(final_status)
+            for entry in self._entries if self._is_worth_storing(final_status) else ():
                 with suppress(OSError):
-                    entry.finish(_stamped(final_status))
+                    entry.finish(final_status)
+
+    def _is_worth_storing(self, status: ImportStatus) -> bool:
+        if self._is_complete or status.outcome in UNLIKE_OUTCOMES or (status.is_term_over and status.has_failed):
+            return True
+        return not status.has_failed and any(map(status.replaces, self._stored))
 
     def follow(self, job: ListImport) -> None:
         self._job = job
@@ -78,7 +90,7 @@ class ImportRecorder:
             self._store_running()
 
     def _store_running(self) -> None:
-        for entry in self._entries:
+        for entry in self._entries if self._is_complete else ():
             with suppress(OSError):
                 entry.update(_stamped(self._status))
 
@@ -92,8 +104,9 @@ class ImportRecorder:
         return replace(self._status, outcome=ImportOutcome.IMPORTED, problems=problems)
 
     def _status_after_error(self, error: BaseException) -> ImportStatus:
-        if isinstance(error, ReleaseLimitReached):
-            return replace(self._status, outcome=ImportOutcome.OVER_LIMIT, released=error.released, total=error.total)
+        if isinstance(error, UnlikeList):
+            doubt = error.doubt
+            return replace(self._status, outcome=doubt.cause, released=doubt.concerned, total=doubt.total)
         known_error = classify_error(error) if isinstance(error, Exception) else None
         if known_error is None or known_error[1] not in (REFUSED, USAGE):
             return self._status
@@ -114,6 +127,10 @@ def _listed_faculties(parsed_file: RequestImport) -> Iterable[int]:
         yield request.faculty_id
         yield from dict(request.members)
     yield from (row.faculty_id for row in parsed_file.skipped_rows if row.faculty_id is not None)
+
+
+def _digest(data: bytes) -> str:
+    return sha256(data).hexdigest()[:16]
 
 
 def _stamped(status: ImportStatus) -> ImportStatus:

@@ -15,6 +15,7 @@ from ops.services.imports.ended_term import TermEnded
 from ops.services.imports.import_preview import PlanningProgress
 from ops.services.imports.list_import import ListImport
 from ops.services.imports.preview_mismatches import MismatchCause
+from ops.services.imports.unlike_lists import ListDoubt, suggest_list_name
 from ops.services.plans import Actor
 from ops.web.actions.import_archive import FileStore, ImportFile
 from ops.web.actions.new_faculties import UnknownFaculties
@@ -58,6 +59,7 @@ class ImportJob(ListImport):
     - `uncombined_file`: the file after only the choice about its rooms was applied
     - `answered_rows`: for each row whose question the user has answered, the key in `ImportOptions.answers`
     - `ended_term`: set instead of a preview if the term has ended
+    - `doubt`: why the user must say which list the file is, before it can be sent
     - `refusal`: why the servers refused the changes of an earlier preview
     - `lost_names`: the classes that lost their rooms through that refusal
     - `error`: the error that stopped the sending
@@ -75,6 +77,7 @@ class ImportJob(ListImport):
     answered_rows: Mapping[tuple[object, ...], tuple[int, str]] = field(default_factory=dict)
     ended_term: TermEnded | None = None
     is_sending: bool = False
+    doubt: ListDoubt | None = None
     refusal: str | None = None
     lost_names: Sequence[str] = ()
     error: str | None = None
@@ -91,6 +94,10 @@ class ImportJob(ListImport):
     def preview_rows(self) -> Sequence[PreviewRow] | None:
         """The previewed result of each request."""
         return None if self.preview is None else self.preview.rows
+
+    @property
+    def suggested_list_name(self) -> str:
+        return suggest_list_name(self.doubt, self.name, self.options.list_name) if self.doubt else ""
 
     @property
     def has_file_choices(self) -> bool:
@@ -198,9 +205,11 @@ class ImportJob(ListImport):
 
     def _plan_in_background(self, earlier_preview: ListPreview | None) -> None:
         preview = None
-        self.ended_term = None
+        self.ended_term = self.doubt = None
         try:
-            preview = self.plan(earlier_preview)
+            planned = self.plan(earlier_preview)
+            self.doubt = self.find_doubt(planned)
+            preview = planned
         except TermEnded as error:
             self.ended_term = error
         except OperationError:  # no local log is readable, which the page reports

@@ -1,8 +1,6 @@
-"""Tell the bookings of a list of exams from those of a list of classes.
+"""Tell a booking of exams from one of a class, and find the list that it belongs to."""
 
-A booking keeps the list that it came from. The log does not name that list's kind, but an origin shows it: a list of
-classes marks its short rows with `is_beside_classes`.
-"""
+from typing import Final
 
 from projections.rooms.domain.limits import TEST_WEEKS_MAX
 from projections.rooms.domain.meeting_times import is_weekly
@@ -10,19 +8,21 @@ from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.planning.row_dates import is_short_event
 
+UNNAMED_EXAMS: Final = "\nunnamed exams"
+"""The list of the exams that releases up to 0.11.0 imported without a name. No user can give a list this name.
 
-def has_consecutive_weeks(times: Requirements) -> bool:
-    return bool(times.weeks & (times.weeks >> 1))
+Those releases told such a list from the unnamed list of classes, whose short rows have `Origin.is_beside_classes`.
+"""
 
 
 def may_be_tests(times: Requirements) -> bool:
     """Return whether these are a few separate dates, as a course's tests are, and not a series of consecutive weeks."""
-    is_series = is_weekly(times.times) and has_consecutive_weeks(times)
+    is_series = is_weekly(times.times) and bool(times.weeks & (times.weeks >> 1))
     return 0 < times.weeks.bit_count() <= TEST_WEEKS_MAX and not is_series
 
 
 def is_exam_booking(origin: Origin, first_requirements: Requirements) -> bool:
-    """Return whether an imported booking belongs to a list of exams, given the requirements of its first request.
+    """Return whether an imported booking is from a list without classes, given the requirements of its first request.
 
     It stays there while it gains a few dates.
     """
@@ -34,3 +34,7 @@ def is_exam_booking(origin: Origin, first_requirements: Requirements) -> bool:
         return False
     first = Origin.from_stored(first_requirements.origin) or Origin.of(first_requirements)
     return is_short_event(first.times) and not first.is_beside_classes
+
+
+def list_name_of(origin: Origin, first_requirements: Requirements) -> str:
+    return origin.list_name or (UNNAMED_EXAMS if is_exam_booking(origin, first_requirements) else "")

@@ -206,8 +206,7 @@ class ImportPreview:
             missing=list(map(preparer.describe_unpaired, comparison.missing)),
             unlisted=list(map(preparer.describe_unpaired, comparison.unlisted)),
             unclear=[(key, preparer.describe_unpaired(booking)) for key, booking in comparison.unclear],
-            held_back=list(map(preparer.describe_unpaired, comparison.held_back)),
-            rows_at_risk=comparison.rows_at_risk,
+            changes=comparison.changes._replace(missing=len(comparison.missing) + len(comparison.missing_members)),
             seq=self._seq,
             continuable=context.history.continuable,
         )

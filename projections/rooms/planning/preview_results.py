@@ -18,6 +18,7 @@ from projections.rooms.planning.import_check import Violation
 from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.matching.comparison_results import Conflict
+from projections.rooms.planning.matching.list_changes import ListChanges
 from projections.rooms.planning.matching.row_changes import FieldChange
 from projections.rooms.planning.solver.plan_types import Plan, Unassigned
 from projections.rooms.planning.term_bookings import SupersededAllocation
@@ -217,7 +218,7 @@ class ListPreview(NamedTuple):
     missing_members: The sections that have left cross-listed classes.
     crowded_count: With `move`, the number of the term's bookings that still have a room with too few seats.
     listed_crowded_count: The number of such bookings in this list, with or without `move`.
-    held_back, rows_at_risk: What concerns the faculty's other list, of classes or exams; see `ListComparison`.
+    changes: How far the file departs from its list.
     questions: The corrections that record questions and act on answers. They are sent last, and start no import.
         Those without a `read_seq` concern bookings that the import changes too.
     unfinished: The new bookings of an interrupted import, which are withdrawn before all other steps.
@@ -244,8 +245,7 @@ class ListPreview(NamedTuple):
     missing_members: Sequence[UnlistedMember] = ()
     crowded_count: int = 0
     listed_crowded_count: int = 0
-    held_back: Sequence[UnpairedBooking] = ()
-    rows_at_risk: Sequence[int] = ()
+    changes: ListChanges = ListChanges()
     questions: Sequence[CorrectPlacements] = ()
     unfinished: Sequence[SupersededAllocation] = ()
 

@@ -14,7 +14,7 @@ from projections.rooms.domain.periods import NEVER, Times, union
 from projections.rooms.domain.requirements import Requirements, display_name, shown_program
 from projections.rooms.domain.term_calendar import Occurrence, times_within_term
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
-from projections.rooms.planning.booking_kinds import is_exam_booking, may_be_tests
+from projections.rooms.planning.booking_kinds import is_exam_booking, list_name_of
 from projections.rooms.planning.import_ids import TransactionIds, derive_next_id
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.row_dates import is_short_event
@@ -138,8 +138,12 @@ class TermBooking:
         return bool(self.outcome.released_seq) or self.outcome.fit.is_cancelled
 
     @property
+    def list_name(self) -> str:
+        return list_name_of(self.origin, self.request.requirements) if self.has_origin else ""
+
+    @property
     def is_exam(self) -> bool:
-        """Whether it belongs to a list of exams, and not to one of classes."""
+        """Whether it is a short event from a list without classes."""
         return is_exam_booking(self.origin, self.request.requirements)
 
     @property
@@ -158,11 +162,6 @@ class TermBooking:
     def is_class(self) -> bool:
         """Like `was_weekly`, but also for a replacement in a class's last weeks, which was never requested for more."""
         return self.was_weekly or (self.origin.is_beside_classes and bool(self.origin.replaces))
-
-    @property
-    def may_be_tests(self) -> bool:
-        """Whether it has, and began with, only a few separate dates."""
-        return may_be_tests(self.origin.times) and may_be_tests(self.request.requirements)
 
     @property
     def may_return_to_named_room(self) -> bool:

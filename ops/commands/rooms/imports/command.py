@@ -68,11 +68,10 @@ def _parse_release_limit(_context: click.Context, _option: click.Parameter, text
     "--release-limit",
     callback=_parse_release_limit,
     metavar="PERCENT",
-    help="Send nothing if at least 20 sections would be released, and more than this share of the list's.",
+    help="Send nothing if at least 5 sections would be released, and more than this share of the list's (default: 5%).",
 )
-@click.option(
-    "--list", "list_name", type=NAME, metavar="NAME", help="Keep this list apart from others with the same sections."
-)
+@click.option("--force", is_flag=True, help="Import a new version that is unlike its list, within the release limit.")
+@click.option("--list", "list_name", type=NAME, metavar="NAME", help="Keep this list apart from the faculty's others.")
 @click.option("--keep-rooms", is_flag=True, help="Give sections the rooms that the file names.")
 @click.option("--spread", is_flag=True, help="Give new rows for one date as many classrooms as they need.")
 @click.option("--in-order", is_flag=True, help="Assign rooms row by row, without a plan.")
@@ -103,6 +102,9 @@ def import_file(
     chose. Sections that have left the list are reported. Dates in the file, such as those of exams, need a term with
     dates or --from.
 
+    A file that is unlike its list, such as a cut-off export or another term's, is refused with --yes. Without it, the
+    command asks which list the file is. Give each further list of a faculty a name, with --list.
+
     The rooms of sections with hours are planned together. Every section that would get a room in file order gets one,
     and the plan adds as many others as it can. --move needs an operator's key; the preview shows every move.
 
@@ -122,7 +124,7 @@ def import_file(
       aulario import courses.csv --faculty 1 --dry-run -o json
       aulario import courses.csv --column "Size=seats" --value "Type:Workshop=lab"
       aulario import courses.csv --faculty 1 --release-missing --move
-      aulario import courses.csv --faculty 1 --release-missing --release-limit 25% --yes
+      aulario import courses.csv --faculty 1 --list classes --release-missing --yes
     """
     # The importer is large, so garbage collection would slow down its lazy import.
     if (module := "ops.commands.rooms.imports.request_file") not in sys.modules:

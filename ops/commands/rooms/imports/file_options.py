@@ -41,6 +41,7 @@ class FileOptions(NamedTuple):
     show_all: bool
     is_dry_run: bool
     release_limit: _Percentage | None = None
+    force: bool = False
     spread: bool = False
     week_numbers: _WeekNumbers | None = None
     encoding: str | None = None

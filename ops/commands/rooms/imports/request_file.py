@@ -36,6 +36,7 @@ from ops.commands.rooms.imports.import_output import (
     print_room_plan,
     print_section_list_changes,
 )
+from ops.commands.rooms.imports.list_question import advise_commands, ask_for_list_name
 from ops.commands.rooms.imports.value_output import print_answer_notes, print_errors_to_stderr, print_value_summary
 from ops.commands.rooms.options.import_files import print_file_warnings, read_import_file
 from ops.commands.rooms.options.known_faculty import require_current_faculty
@@ -73,15 +74,15 @@ from ops.services.imports.list_import import ListImport, with_list_choices
 from ops.services.imports.list_reader import ListReader, ReadOptions
 from ops.services.imports.log_access import LocalImportLog
 from ops.services.imports.preview_mismatches import MismatchCause
-from ops.services.imports.status_recording import ImportRecorder
+from ops.services.imports.status_recording import ImportRecorder, ListSource
 from ops.services.imports.term_for_import import (
     stored_receipts,
 )
+from ops.services.imports.unlike_lists import ListDoubt, suggest_list_name
 from ops.services.logged_settings import current_configuration
 from ops.services.plans import Actor
 from ops.text.formatting import format_count, printable_text
-from ops.text.import_plans import section_name, unrelated_list_warning
-from ops.text.list_kinds import other_list_notes
+from ops.text.import_plans import section_name
 from ops.text.output_formats import JSON
 from ops.text.outside_dates import outside_dates_in_words
 from ops.text.room_ranges import abbreviate_room_ids
@@ -127,10 +128,9 @@ def import_request_file(
     recorder = ImportRecorder(
         config,
         Actor.with_key(OPERATOR),
-        config.current_term if term is None else term,
-        options.list_name or "",
-        faculty_id,
-        is_enabled=options.yes and options.release_missing and not options.is_dry_run,
+        ListSource(config.current_term if term is None else term, options.list_name or "", faculty_id, bytes(file)),
+        is_unattended=options.yes and not options.is_dry_run,
+        is_complete=options.release_missing,
     )
     with recorder.recording():
         exit_code = _preview_and_send(file, cluster, config, term, faculty_id, options, output, recorder)
@@ -174,6 +174,8 @@ def _preview_and_send(
         bypasses_faculties=sender.caller.operator is not None,
         has_faculty_key=sender.has_key_for_faculty,
         release_limit=options.release_limit,
+        force=options.force,
+        file_name=file.name,
         skips_confirmation=assume_yes,
     )
     recorder.follow(job)
@@ -197,24 +199,24 @@ def _preview_and_send(
         print_errors_to_stderr(parsed_file)
         if options.show_all:  # existing scripts expect only requests
             print_json_unclear_rows(ImportReport(parsed_file, preview, _SAY))
-    for note in other_list_notes(preview, _SAY) if preview else ():
-        echo(f"note: {printable_text(note)}", err=True)
     if (outside_rows := parsed_file.rows_outside_term) and not outside_rows.is_whole_list:
         echo(f"note: {outside_dates_in_words(outside_rows, _SAY)}", err=True)
     print_answer_notes(parsed_file)
     new_faculties.print_offer()
-    # This comes last, because a long preview would scroll it away before the user confirms.
-    has_limit = options.release_limit is not None
-    if preview is not None and (mismatch := unrelated_list_warning(preview, term, _SAY, has_release_limit=has_limit)):
-        echo(f"warning: {printable_text(mismatch)}", err=True)
     if error:
         raise OperationError(f"{file}: {printable_text(error)}", REFUSED)
     assert preview is not None, "a file that cannot be planned has an error"
-    release_refusal = job.find_release_refusal(preview)
+    doubt = job.find_doubt(preview)
     if options.is_dry_run:
-        _end_dry_run(parsed_file, preview, output, release_refusal)
-    if release_refusal is not None:
-        raise release_refusal
+        _end_dry_run(parsed_file, preview, output, doubt and job.refuse(doubt))
+    if doubt and not assume_yes and sys.stdin.isatty():
+        if list_name := ask_for_list_name(doubt, job.suggest_name(doubt)):
+            options = options._replace(list_name=list_name)
+            return _preview_and_send(file, cluster, config, term, faculty_id, options, output, recorder)
+        job.confirm_new_version()
+        doubt = job.find_doubt(preview)  # a limit that was given still holds
+    if doubt:
+        raise job.refuse(doubt)
     has_effect = preview.rows_to_send or preview.changed_faculties or preview.moves
     if has_effect or parsed_file.answers_to_save:
         description = _describe_what_will_be_sent(parsed_file, preview, term)
@@ -313,10 +315,10 @@ def _build_import_options(options: FileOptions) -> ImportOptions:
 class _TerminalImport(ListImport):
     """An import that prints its progress, and asks before it sends a new plan."""
 
+    file_name: str
     skips_confirmation: bool
     progress_line: ProgressLine = field(default_factory=ProgressLine)
     is_in_foreground = True
-    release_limit_name = "--release-limit"
 
     def plan(self, earlier: ListPreview | None = None) -> ListPreview:
         try:
@@ -325,6 +327,12 @@ class _TerminalImport(ListImport):
         except TermEnded as error:
             message = error.describe("pass --term, or run aulario term use", "pass --whole-term")
             raise OperationError(printable_text(message), REFUSED) from None
+
+    def suggest_name(self, doubt: ListDoubt) -> str:
+        return suggest_list_name(doubt, self.file_name, self.options.list_name)
+
+    def advise(self, doubt: ListDoubt) -> str:
+        return f"\n{advise_commands(doubt, self.suggest_name(doubt))}"
 
     def show_planning(self, progress: PlanningProgress) -> None:
         self.progress_line.show(_SAY(f"plan.phases.{progress.phase or 'start'}", count=progress.assigned_count))

@@ -36,11 +36,14 @@ class ImportParameters(Input):
     release_limit: Annotated[
         str | None,
         Meta(
-            description="A percentage, such as `25`. Refuse with 409 `LIMIT_REACHED` if at least 20 sections would be "
+            description="A percentage; by default `5`. Refuse with 409 `LIMIT_REACHED` if at least 5 sections would be "
             "released, and more than this share of the list's. A preview only sets `warning`."
         ),
     ] = None
-    list_name: Annotated[Name | None, Meta(description="Keeps lists with the same sections apart.")] = msgspec.field(
+    force: Annotated[bool, Meta(description="Import a new version that would be refused with 409 `UNLIKE_LIST`.")] = (
+        False
+    )
+    list_name: Annotated[Name | None, Meta(description="Keeps a faculty's lists apart.")] = msgspec.field(
         default=None, name="list"
     )
     plan: Annotated[bool, Meta(description="Only preview the results.")] = False
@@ -71,6 +74,7 @@ async def import_sections(call: Call, parameters: ImportParameters, body: Sectio
         whole_term=parameters.whole_term,
         releases_missing=parameters.release_missing,
         release_limit=parameters.release_limit,
+        force=parameters.force,
         list_name=parameters.list_name or "",
         file=body if isinstance(body, bytes) else None,
         faculty=parameters.faculty,

@@ -1,4 +1,4 @@
-"""Find the bookings that a list's rows continue, before it is known whether they are classes or exams.
+"""Find the bookings that a list's rows continue, whether they are classes or exams.
 
 A row's length does not show its kind, because tests gain dates and classes run out of them. Its meetings do.
 """

@@ -19,8 +19,9 @@ from projections.rooms.planning.matching.cross_listed_rows import row_of_booking
 from projections.rooms.planning.matching.edited_parts import EditedParts
 from projections.rooms.planning.matching.exchanges import ExchangeFinder
 from projections.rooms.planning.matching.last_meetings import pair_last_rows
+from projections.rooms.planning.matching.list_changes import ListChanges, count_changes
 from projections.rooms.planning.matching.list_coverage import ListCoverage
-from projections.rooms.planning.matching.list_kinds import ListKind
+from projections.rooms.planning.matching.list_ownership import ListOwnership
 from projections.rooms.planning.matching.list_row import ListRow
 from projections.rooms.planning.matching.meeting_edits import MeetingEdits, is_booked_by_date
 from projections.rooms.planning.matching.moved_meetings import MeetingInstructors, MovedMeetingMatcher
@@ -28,7 +29,7 @@ from projections.rooms.planning.matching.regrouping import Exchange, Section, se
 from projections.rooms.planning.matching.returning_rows import ReleasedSections
 from projections.rooms.planning.matching.row_comparer import RowComparer
 from projections.rooms.planning.matching.row_identity import RowIds
-from projections.rooms.planning.matching.row_kinds import RowKinds
+from projections.rooms.planning.matching.row_kinds import RowKinds, are_tests_of_class
 from projections.rooms.planning.matching.row_merger import RowMerger
 from projections.rooms.planning.matching.row_pairing import RowPairing
 from projections.rooms.planning.matching.section_spelling import with_known_spellings
@@ -38,6 +39,7 @@ from projections.rooms.planning.matching.untimed_rows import (
     is_amended,
     pair_reinterpreted_rows,
     untimed_keys,
+    untimed_list_rows,
     untimed_request,
 )
 from projections.rooms.planning.term_bookings import (
@@ -58,8 +60,7 @@ class ListComparison:
     - `rows`: one comparison for each request, in order
     - `missing`: the requests that this list made and that no row stands for any more
     - `unlisted`: other bookings of the list's faculties that no row names, such as those made by hand
-    - `held_back`: the bookings that stay only because they may belong to the faculty's other list, of classes or exams
-    - `rows_at_risk`: the indexes of the rows whose bookings the faculty's other list would report as missing
+    - `changes`: how far the rows depart from the list's bookings, apart from the missing ones
     - `unclear`: each entry of `ListContext.unclear` with each booking that its row may stand for
     - `missing_members`: by cross-listed class, the sections that have left the list while others stay
     - `remainders`: the new requests of such classes if only other faculties' members stay. They continue `rows`
@@ -103,8 +104,6 @@ class ListComparison:
         self.rows: list[RowComparison] = []
         self.missing: list[TermBooking] = []
         self.unlisted: list[TermBooking] = []
-        self.held_back: list[TermBooking] = []
-        self.rows_at_risk: list[int] = []
         self.unclear: list[tuple[tuple[int | None, str], TermBooking]] = []
         self.missing_members: dict[TermBooking, list[Section]] = {}
         self.remainders: list[RowComparison] = []
@@ -127,7 +126,15 @@ class ListComparison:
         exported = _compare_exported_rows(requests, self._state, self._context.exported)
         requests = with_known_spellings(requests, bookings, self._term.name)
         timed_bookings = [booking for booking in bookings if booking.outcome.fit.hours]
-        rows, joined = self._pair_rows(requests, timed_bookings, exported)
+        rows = list(self._build_list_rows(requests))
+        self._has_no_timed_rows = bool(requests) and not rows
+        rows = [row for row in rows if row.index not in exported]
+        untimed = untimed_list_rows(requests) if self._has_no_timed_rows else []
+        self._ownership = ListOwnership(
+            self._options.list_name, rows or untimed, [*bookings, *withdrawn], self._meetings
+        )
+        self._coverage = ListCoverage(requests, self._context)
+        rows, joined = self._pair_rows(rows, timed_bookings)
         unpaired = [booking for booking in bookings if booking not in self._pairing.paired]
         self.missing_members = dict(self._find_missing_members(unpaired))
 
@@ -142,6 +149,7 @@ class ListComparison:
             self._options,
             self._context,
             self._merger,
+            self._ownership,
             self._pairing,
             rows,
             unpaired,
@@ -169,11 +177,29 @@ class ListComparison:
         for index, (first, booking) in joined.items():
             compared[index] = RowComparison(requests[index], booking, same_as=first.index)
 
-        self.rows_at_risk = [row.index for row in rows if self._is_at_risk(row, compared[row.index])]
         self.rows = [compared[index] for index in range(len(requests))]
         self.remainders = [compared[row.index] for row in remainders]
         self.askable = {booking.request.key: booking for booking in self._find_askable_bookings(bookings)}
         self._find_addressed_bookings(questioned, unfinished)
+        self.changes = self._count_changes(untimed, len(exported))
+        self._take_over_remaining_bookings()
+
+    def _count_changes(self, untimed: Sequence[ListRow], exported_count: int) -> ListChanges:
+        sent_keys = untimed_keys([row.request for row in untimed], self._state)
+        listed = {*self._pairing.paired, *self._comparer.claimed, *(booking for _, booking in self.unclear)}
+        listed.update(booking for booking in self._bookings if booking.request.key in sent_keys)
+        changes = count_changes(self.rows, self.list_rows, listed, self._ownership, self._meetings)
+        new_count = sum(row.request.key not in sent_keys and not self.rows[row.index].former for row in untimed)
+        return changes._replace(kept=changes.kept + exported_count, added=changes.added + new_count)
+
+    def _take_over_remaining_bookings(self) -> None:
+        """Name also the bookings whose rows cannot be applied, or the next import would not find them."""
+        for booking in self._bookings if self._ownership.offered else ():
+            is_taken = booking in self._pairing.paired and self._ownership.must_record(booking)
+            if is_taken and booking.request.key in self.askable:
+                is_marked = booking.origin.is_beside_classes or (booking.is_exam and not self._ownership.name)
+                booking.origin = booking.origin._replace(list_name=self._options.list_name, is_beside_classes=is_marked)
+                self.questioned.append(booking.request.key)
 
     def unbooked_sections(self, rows: Sequence[ListRow]) -> tuple[str, ...]:
         """Return the sections of these rows that had no booking at all before the import."""
@@ -209,7 +235,7 @@ class ListComparison:
     def _find_askable_bookings(self, bookings: Sequence[TermBooking]) -> list[TermBooking]:
         if not self._context.is_operator:
             return []
-        own = [each for each in bookings if each.has_origin and each.origin.list_name == self._options.list_name]
+        own = [each for each in bookings if each.has_origin and self._ownership.may_change(each)]
         return [booking for booking in own if booking.is_active and self._comparer.may_amend(booking)]
 
     def _read_bookings(self, requests: Sequence[ImportedRequest]) -> tuple[list[TermBooking], set[TermBooking]]:
@@ -225,31 +251,25 @@ class ListComparison:
         return bookings, withdrawn
 
     def _pair_rows(
-        self, requests: Sequence[ImportedRequest], bookings: Sequence[TermBooking], exported: Collection[int]
+        self, rows: Sequence[ListRow], bookings: Sequence[TermBooking]
     ) -> tuple[list[ListRow], dict[int, tuple[ListRow, TermBooking]]]:
         """Return the rows with meeting times, with their bookings, and those that have joined another row."""
         options = self._options
-        rows = list(self._build_list_rows(requests))
-        self._has_no_timed_rows = bool(requests) and not rows
-        self._coverage = ListCoverage(requests, self._context)
-        is_class_export = any(row.index in exported and not row.is_short for row in rows)
-        rows = [row for row in rows if row.index not in exported]
-        self._kind = self._find_list_kind(rows, bookings, is_class_export=is_class_export)
-        self._row_kinds = RowKinds(rows, self._kind, self._meetings)
-        self._row_kinds.mark_rows()
+        self._row_kinds = RowKinds(rows, list(filter(self._ownership.may_change, bookings)), self._meetings)
+        self._row_kinds.mark_rows(is_unnamed=not self._ownership.name)
         joined = self._pair_last_rows()
         rows = [row for row in rows if row.index not in joined]
         self._pairing = RowPairing(
             rows,
             bookings,
-            options.list_name,
+            self._ownership.may_change,
             is_unchanged=self._merger.is_unchanged,
             has_values=self._merger.booking_matches_row,
             may_change=self._may_change,
             is_complete=lambda section: options.releases_missing and self._coverage.covers_section(section),
             coming_meetings=self._meetings.coming,
         )
-        self._pairing.run(self._kind.misread_bookings)
+        self._pairing.run(self._row_kinds.misread_bookings)
         # A weekly booking with an exam's hours could also be a class, so only a person may decide.
         if options.replaces is None or options.adopts:
             self._pairing.pair_misread_exams()
@@ -299,18 +319,6 @@ class ListComparison:
             rows.append(row)
         return rows
 
-    def _find_list_kind(
-        self, rows: Sequence[ListRow], bookings: Sequence[TermBooking], *, is_class_export: bool
-    ) -> ListKind:
-        name = self._options.list_name
-        # A list that gets a name is about to adopt its bookings, and must go on as one of exams.
-        own = []
-        for booking in bookings:
-            is_adoptable = name and not booking.origin.list_name and booking.is_exam
-            if booking.is_imported and (booking.origin.list_name == name or is_adoptable):
-                own.append(booking)
-        return ListKind(rows, own, self._meetings, is_class_export=is_class_export)
-
     def _pair_last_rows(self) -> dict[int, tuple[ListRow, TermBooking]]:
         """Pair the last rows of classes. Return, by index, each row that joins another one, with that and the class."""
         calendar = self._term.calendar
@@ -324,13 +332,7 @@ class ListComparison:
         return joined
 
     def _may_change(self, row: ListRow, booking: TermBooking) -> bool:
-        return self._row_kinds.may_change(row, booking) and self._merger.may_change(row, booking)
-
-    def _is_at_risk(self, row: ListRow, comparison: RowComparison) -> bool:
-        is_applied = comparison.amendment or not (comparison.booking or comparison.conflict)
-        if not is_applied or self._options.list_name or not row.origin.times.hours:
-            return False
-        return self._row_kinds.is_at_risk(row, comparison.booking)
+        return not are_tests_of_class(row, booking) and self._merger.may_change(row, booking)
 
     def _avoid_edited_parts(
         self, rows: Sequence[ListRow], unpaired: Sequence[TermBooking], compared: dict[int, RowComparison]
@@ -477,10 +479,8 @@ class ListComparison:
             elif has_all_members and booking.request.key not in sent_keys and self._may_be_missing(booking):
                 self.missing.append(booking)
             elif booking.is_active and booking.outcome.fit.hours and booking not in self.missing_members:
-                if has_all_members and self._may_be_released(booking) and self._row_kinds.is_in_doubt(booking):
-                    self.held_back.append(booking)
                 is_named = any((booking.request.faculty_id, name) in listed_names for name in booking.names)
-                if not is_named and booking.origin.list_name == self._options.list_name:
+                if not is_named and booking.list_name == self._ownership.name:
                     self.unlisted.append(booking)
 
     def _find_missing_members(self, unpaired: Sequence[TermBooking]) -> Iterator[tuple[TermBooking, list[Section]]]:
@@ -496,18 +496,16 @@ class ListComparison:
                 yield booking, members
 
     def _may_be_missing(self, booking: TermBooking) -> bool:
-        """Return whether a booking came from a list like this one, and still needs a room or a decision."""
-        return self._may_be_released(booking) and (not booking.outcome.fit.hours or self._kind.covers(booking))
-
-    def _may_be_released(self, booking: TermBooking) -> bool:
-        """Like `_may_be_missing`, but regardless of the list's kind."""
+        """Return whether a booking came from this list, and still needs a room or a decision."""
         outcome = booking.outcome
         open_denials = self._context.history.open_denials
         releasable = self._context.releasable
         # An export cannot list a class without a room.
         is_denial = booking.has_origin and outcome.ending == DENIED and self._context.exported is None
         is_open = booking.is_active or (is_denial and (open_denials is None or outcome.seq in open_denials))
-        if not (is_open and self._pairing.is_from_this_list(booking)):
+        if not (is_open and self._ownership.owns(booking)):
+            return False
+        if booking.is_exam and not booking.has_origin:  # it may have come from another list
             return False
         if releasable is not None and booking.request.transaction_id not in releasable:
             return False

@@ -19,7 +19,7 @@ class ListRow:
     - `misread_as`: the request, under a shorter name, with which an earlier release gave it no room of its own
     - `has_similar_name`: only a person can tell whether it is its booking under a corrected name, or another class
     - `leaving`: the faculty id and name of each member to remove from its cross-listed class
-    - `counts_as_short`: set by `ListKind` if the booking that it continues, or its list, decides instead of its length
+    - `counts_as_short`: set by `RowKinds` if the booking that it continues, or its list, decides instead of its length
     """
 
     index: int

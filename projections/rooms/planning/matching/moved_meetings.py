@@ -211,7 +211,7 @@ class MovedMeetingMatcher:
 
 def _are_class_and_exam(row: ListRow, booking: TermBooking) -> bool:
     """Return whether one is a section's class and the other its exam, which need a room each."""
-    if row.origin.is_beside_classes or not row.is_short:
+    if not row.is_short or (row.origin.is_beside_classes and row.origin.list_name == booking.origin.list_name):
         return is_exam(booking)
     if is_exam(booking):
         return False

@@ -20,7 +20,6 @@ from projections.rooms.planning.matching.meeting_edits import (
 from projections.rooms.planning.matching.raised_enrollments import EnrollmentMerge, merge_enrollments
 from projections.rooms.planning.matching.row_instructors import RowInstructors
 from projections.rooms.planning.matching.unstated_fields import (
-    is_exam_of_short_course,
     keeps_dates,
     states_field,
 )
@@ -86,8 +85,6 @@ class RowDifferences:
 
     def may_change(self, row: ListRow, booking: TermBooking) -> bool:
         """Return false for an event that is over and a row for a later one, such as a midterm and the final."""
-        if is_exam_of_short_course(row, booking) or is_exam_of_short_course(booking, row):
-            return False
         if not booking.is_short or self.has_coming_meetings(booking):
             return True
         # The event is over. Its row may add dates to it, or correct it to another past date.

@@ -19,6 +19,7 @@ from projections.rooms.planning.matching.comparison_results import Conflict, Row
 from projections.rooms.planning.matching.cross_listed_rows import merge_cross_listed_rows, without_members
 from projections.rooms.planning.matching.inherited_edits import EditInheritance
 from projections.rooms.planning.matching.inherited_values import with_kept_values, with_origin
+from projections.rooms.planning.matching.list_ownership import ListOwnership
 from projections.rooms.planning.matching.list_row import ListRow, is_same_activity, room_kind
 from projections.rooms.planning.matching.meeting_edits import listed_meetings, with_meetings
 from projections.rooms.planning.matching.raised_enrollments import EnrollmentMerge
@@ -40,7 +41,6 @@ from projections.rooms.planning.matching.row_changes import (
 )
 from projections.rooms.planning.matching.row_merger import RowMerger
 from projections.rooms.planning.matching.row_pairing import RowPairing
-from projections.rooms.planning.matching.unstated_fields import has_dates_of_exam, is_in_exam_list
 from projections.rooms.planning.row_dates import is_over, is_short_event
 from projections.rooms.planning.term_bookings import TermBooking
 from projections.rooms.state.outcomes import CONFIRMED, DENIED
@@ -60,6 +60,7 @@ class RowComparer:
         options: ImportOptions,
         context: ListContext,
         merger: RowMerger,
+        ownership: ListOwnership,
         pairing: RowPairing,
         rows: Sequence[ListRow],
         unpaired: Sequence[TermBooking],
@@ -73,6 +74,7 @@ class RowComparer:
         self._options = options
         self._context = context
         self._merger = merger
+        self._ownership = ownership
         self._pairing = pairing
         self._withdrawn_by_row = pairing.find_returning_rows(withdrawn) if withdrawn else {}
         predecessors = chain((row.former for row in rows), self._withdrawn_by_row.values())
@@ -164,10 +166,7 @@ class RowComparer:
                 changes = list(self._merger.describe(row, booking, [DATES]))
                 return self.report_conflict(row, Conflict.MISREAD, [booking], changes)
             return self._compare_booked(row, booking)
-        # The row equals a booking from outside its list. A list that gets a name keeps what it booked without one.
-        if booking.is_imported and not booking.origin.list_name and self._options.changes_bookings:
-            return self._adopt_booking(row, booking, [FieldChange(LIST, "", self._options.list_name)])
-        return RowComparison(row.request, booking)
+        return RowComparison(row.request, booking)  # it equals a booking from outside its list
 
     def _find_booking_in_doubt(self, row: ListRow) -> TermBooking | None:
         """Return the booking with nearly a row's name, if it matters whether the two are the same class."""
@@ -264,9 +263,11 @@ class RowComparer:
             kept = [change for change in self._describe_edits(row, edited[0]) if change.field not in conflicting]
         return RowComparison(request, corrections=kept, inherited=edits)
 
-    def _adopt_booking(self, row: ListRow, booking: TermBooking, changes: Sequence[FieldChange]) -> RowComparison:
+    def _adopt_booking(self, row: ListRow, booking: TermBooking) -> RowComparison:
         """Record in a booking that already has a row's values that it now belongs to this list."""
         origin = self._merger.merged_origin(row, booking, ())
+        old, new = booking.origin.list_name, origin.list_name
+        changes = [FieldChange(LIST, old, new)] if old != new else []
         return RowComparison(row.request, booking, self._merger.amendment(row, booking, (), origin), [booking], changes)
 
     def _compare_booked(self, row: ListRow, booking: TermBooking) -> RowComparison:
@@ -285,8 +286,8 @@ class RowComparer:
         if enrollments == EnrollmentMerge.NONE:
             fields.remove(SEATS)
         if not fields:
-            if self._may_take_exam_from_class_list(row, booking):
-                return self._adopt_booking(row, booking, [])
+            if self._ownership.must_record(booking) and self.may_amend(booking):
+                return self._adopt_booking(row, booking)
             return self._compare_unchanged(row, booking)
         if not self._options.changes_bookings:
             return self._compare_without_replacing(row, booking, fields)
@@ -322,13 +323,6 @@ class RowComparer:
         """Make the row's values the base of the fields in which someone has chosen the booking's."""
         if kept := self._answers.kept_fields(row, booking):
             booking.origin = self._merger.merged_origin(row, booking, kept)._replace(question=())
-
-    def _may_take_exam_from_class_list(self, row: ListRow, booking: TermBooking) -> bool:
-        """Return whether an exam has moved to a list of its own. Its old list would otherwise report it as missing."""
-        is_exam_beside_classes = booking.origin.is_beside_classes and not booking.was_weekly
-        if not has_dates_of_exam(booking.origin):  # the row has the last meeting of a short course
-            return False
-        return self.may_amend(booking) and is_exam_beside_classes and is_in_exam_list(row)
 
     def _compare_without_replacing(self, row: ListRow, booking: TermBooking, fields: list[str]) -> RowComparison:
         """Compare a changed row when the user chose to add such rows as further requests."""

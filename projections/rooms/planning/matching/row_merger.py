@@ -11,6 +11,7 @@ from projections.rooms.domain.origin import KEPT_LATER, Origin, stated_times
 from projections.rooms.domain.requested_dates import has_past_meeting, resolve_dates, week_numbering_calendar
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, parse_date, requested_times
+from projections.rooms.planning.booking_kinds import may_be_tests
 from projections.rooms.planning.matching.list_row import ListRow
 from projections.rooms.planning.matching.meeting_edits import (
     MeetingEdits,
@@ -36,7 +37,6 @@ from projections.rooms.planning.matching.row_changes import (
     is_regular_series,
 )
 from projections.rooms.planning.matching.unstated_fields import (
-    is_in_exam_list,
     with_kept_meanings,
 )
 from projections.rooms.planning.row_dates import (
@@ -90,7 +90,9 @@ class RowMerger(RowDifferences):
         details = {name: text for name, text in old.details if booking.is_imported and DETAILS + name not in fields}
         details |= {name: text for name, text in new.details if DETAILS + name in fields}
         times = self.merged_times(row, old.times, fields, booking)
-        is_short_class = is_short_event(times) and not booking.is_exam
+        is_short_class = (is_short_event(times) and not booking.is_exam) or (
+            old.is_beside_classes and may_be_tests(times)
+        )
         room, rooms_kept = new.room, new.rooms_kept
         if old.has_kept_rooms and ROOM not in fields:
             room, rooms_kept = old.room, old.rooms_kept
@@ -104,7 +106,7 @@ class RowMerger(RowDifferences):
             accounts=new.accounts if ACCOUNTS in fields else old.accounts,
             row_id=new.row_id or old.row_id,
             replaces=old.replaces,
-            is_beside_classes=new.is_beside_classes or (is_short_class and not is_in_exam_list(row)),
+            is_beside_classes=new.is_beside_classes or is_short_class,
             name=row.names[0] if SECTIONS in fields else old.name,
             room=room,
             rooms_kept=rooms_kept,

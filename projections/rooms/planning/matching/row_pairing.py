@@ -42,6 +42,7 @@ class RowPairing:
     In each phase, the active bookings precede the ended ones, which were denied or released by hand. A row needs its
     ended booking too, or it would count as new, and revive a class that was cancelled.
 
+    `is_own` tests whether the list may change a booking.
     `is_unchanged` tests whether a row equals a booking's last import, `has_values` whether it equals the booking as it
     is now, and `may_change` whether a row with other times may still mean the booking. `is_complete` and
     `absent_members` are as in `Regrouping`.
@@ -51,7 +52,7 @@ class RowPairing:
         self,
         rows: Sequence[ListRow],
         bookings: Sequence[TermBooking],
-        list_name: str,
+        is_own: Callable[[TermBooking], bool],
         is_unchanged: PairTest,
         has_values: PairTest,
         may_change: PairTest,
@@ -59,7 +60,7 @@ class RowPairing:
         coming_meetings: Callable[[Item], Hashable] = lambda _item: None,
     ) -> None:
         self._rows = rows
-        self._list_name = list_name
+        self.is_from_this_list = is_own
         self._is_unchanged = is_unchanged
         self._booking_matches_row = has_values
         self._is_complete = is_complete
@@ -69,8 +70,6 @@ class RowPairing:
         # The latest request explains why a row has no room.
         self._ended = [booking for booking in reversed(self._own) if not booking.is_active]
         self._outside_list = [each for each in bookings if each.is_active and not self.is_from_this_list(each)]
-        unnamed = [each for each in bookings if each.has_origin and not each.origin.list_name] if list_name else []
-        self._unnamed = [each for each in unnamed if each.is_active] + [each for each in unnamed if each.is_released]
         self._pool = PairingPool(rows, may_change)
         self.absent_members: dict[TermBooking, list[Section]] = {}
         self.faculty_ids = {faculty_id for row in rows for faculty_id, _ in sections_of(row)}
@@ -100,15 +99,11 @@ class RowPairing:
         latest = _latest_of_each_row([booking for booking in own if booking.outcome.fit.hours])
         rows = [replace(row) for row in self._pool.open_rows()]
         tests = self._is_unchanged, self._booking_matches_row, self._pool.may_change
-        pairing = RowPairing(rows, latest, self._list_name, *tests)
+        pairing = RowPairing(rows, latest, self.is_from_this_list, *tests)
         pairing.paired.update(self.paired)
         pairing.run()
         pairing._pair_despite_unstated_fields(latest)
         return {row.index: [row.booking] if row.booking else [*row.former] for row in rows}
-
-    def is_from_this_list(self, booking: TermBooking) -> bool:
-        """Return whether this list made a booking, and may therefore change it."""
-        return booking.is_imported and booking.origin.list_name == self._list_name
 
     def _pair_unchanged_rows(self) -> None:
         pool = self._pool
@@ -120,9 +115,6 @@ class RowPairing:
         self._pair_by_current_values()
         pool.pair_by_crn(self._ended, weekly_key, self._is_unchanged)
         pool.pair_first_matches(_with_origins(self._ended), weekly_key, self._is_unchanged)
-        # A list that gets a name also keeps the bookings that were edited or cancelled since its last import.
-        pool.pair_by_crn(self._unnamed, weekly_key, self._is_unchanged)
-        pool.pair_first_matches(self._unnamed, weekly_key, self._is_unchanged)
 
     def _pair_unchanged_by_crn(self) -> None:
         """Tell equal rows apart by their CRNs. Their transaction ids depend on their order, so this comes first."""
@@ -150,7 +142,9 @@ class RowPairing:
                 continue  # a denied row may take the room of an equal section that has left
             if any(is_renamed(row, booking, has_stable_id=True) for row, booking in pairs):
                 tests = self._is_unchanged, self._booking_matches_row, self._pool.may_change
-                RowPairing(rows, bookings, self._list_name, *tests, self._is_complete, self._coming_meetings).run()
+                RowPairing(
+                    rows, bookings, self.is_from_this_list, *tests, self._is_complete, self._coming_meetings
+                ).run()
                 self._pool.remove_paired(rows)
 
     def _mark_reused_crns(self) -> None:

@@ -47,7 +47,6 @@ def stop_sections(
         comparison.listed_enrollments.pop(index, None)
     comparison.rows = rows[: len(requests)]
     comparison.remainders = rows[len(requests) :]
-    comparison.rows_at_risk = [index for index in comparison.rows_at_risk if index not in stops]
     comparison.meeting_instructors = [each for each in comparison.meeting_instructors if each.row.index not in stops]
     comparison.exchanges = [each for each in comparison.exchanges if stops.keys().isdisjoint(each.indexes)]
 

@@ -3,7 +3,6 @@
 from typing import Any, Final
 
 from projections.rooms.domain.origin import FIELD_BY_MEANING, MEANS_WEEKS, Origin
-from projections.rooms.domain.requested_dates import is_single_date
 from projections.rooms.planning.matching.row_identity import Listed
 from projections.rooms.planning.term_bookings import TermBooking
 
@@ -27,21 +26,6 @@ def keeps_dates(row: Listed, booking: Listed) -> bool:
 def is_exam(item: Listed) -> bool:
     """Return whether a row or a booking is in a list of exams, as opposed to a class with few weeks."""
     return item.is_short and not item.origin.is_beside_classes and MEANS_WEEKS not in item.origin.meanings
-
-
-def has_dates_of_exam(origin: Origin) -> bool:
-    return is_single_date(origin.times) or origin.times.weeks.bit_count() == 1
-
-
-def is_in_exam_list(item: Listed) -> bool:
-    """Return whether a row is an exam in a list without weekly rows. A short course remains a class there."""
-    return is_exam(item) and has_dates_of_exam(item.origin)
-
-
-def is_exam_of_short_course(exam: Listed, course: Listed) -> bool:
-    """Return whether two short rows of a section are an exam from a list of exams and a course from one of classes."""
-    is_course = course.origin.is_beside_classes and not has_dates_of_exam(course.origin)
-    return is_course and is_in_exam_list(exam) and exam.origin.times.hours != course.origin.times.hours
 
 
 def kept_values(row: Listed, booking: TermBooking) -> dict[str, Any]:

@@ -28,6 +28,10 @@ def untimed_request(request: ImportedRequest, list_name: str) -> ImportedRequest
     return with_origin(request, requirements, origin)
 
 
+def untimed_list_rows(requests: Sequence[ImportedRequest]) -> list[ListRow]:
+    return [ListRow(index, request, request.names, Origin(ANY)) for index, request in enumerate(requests)]
+
+
 def untimed_keys(requests: Sequence[ImportedRequest], state: WriteModel) -> set[tuple[int, str]]:
     """Return the keys of the finished requests that a list's rows without meeting times have made."""
     untimed = (request for request in requests if not request.requirements.hours)

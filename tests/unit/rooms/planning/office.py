@@ -7,7 +7,7 @@ from pathlib import Path
 
 from ops.config.time_zone import current_moment
 from ops.services.imports.questions import open_questions
-from tests.laws.campus import FIRST_DAY, TERM, opened_campus, run_command
+from tests.laws.campus import FIRST_DAY, NEW_VERSION, TERM, opened_campus, run_command
 from tests.laws.timetable import read_timetable
 
 WEEKS = range(1, 11)
@@ -54,7 +54,7 @@ class Office:
         """Import a list, check that repeating it logs nothing, and return what happened to each row."""
         Path("list.csv").write_text(header + rows)
         faculty = () if "Faculty" in header else ("--faculty", 1)
-        words = "import", "list.csv", *faculty, "--yes", "-o", "json", *options
+        words = "import", "list.csv", *faculty, "--yes", "-o", "json", *NEW_VERSION, *options
         outcome = run_command(*words)
         self.results, self.status = outcome.rows, outcome.status
         seq = self.campus.history.seq

@@ -82,7 +82,7 @@ def test_exam_does_not_replace_a_class_with_meanings():
     registrar = Registrar(has_dates=True)
     send(registrar, LISTS["one row"], ["Type:P=lab"])
     send(registrar, "Course,Section,Date,Hours\nArt,A,2026-12-15,8-9\n", ())
-    assert registrar.kinds() == ["new"]
+    assert registrar.kinds() == ["new", "Art A", "Law A"]
 
 
 @pytest.mark.parametrize("values", MEANINGS[1:4])

@@ -72,5 +72,5 @@ def test_row_of_a_rescheduled_meeting_is_written_back_with_its_room(office):
 def test_exam_gets_its_own_room_beside_a_rescheduled_meeting(office):
     book_and_reschedule(office)
     exam = "Midterm," + dated("Art", "We 14-16", [4], students=80)
-    assert office.send(exam, header="Title," + HEADER) == ["new"]
+    assert office.send(exam, "--list", "exams", header="Title," + HEADER) == ["new"]
     assert office.results[0]["rooms"] == ["Large"]

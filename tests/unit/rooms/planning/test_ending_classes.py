@@ -1,8 +1,9 @@
-"""A list that omits past meetings stays a list of classes in the term's last weeks."""
+"""A list that omits past meetings keeps its classes in the term's last weeks."""
 
 from tests.unit.rooms.planning.office import dated, day, ranged
 
 COMPLETE = "--release-missing"
+AS_EXAMS = "--list", "exams"
 
 
 def coming_rows(classes, today):
@@ -14,7 +15,7 @@ def test_four_nights_beside_a_list_of_exams(office):
     classes = {"Art": "Mo We 8-10", "Law": "We 10-12", "Music": "We 12-14", "Zoology": "Th 8-10"}
     exams = "".join(dated(course, "Fr 14-16", [10]) for course in ("Art", "Law", "Zoology"))
     office.send(coming_rows(classes, day(1)))
-    office.send(exams)
+    office.send(exams, *AS_EXAMS)
     office.cancel("Law", day(9, "We"))
     del classes["Zoology"]
     nights = {
@@ -27,7 +28,7 @@ def test_four_nights_beside_a_list_of_exams(office):
         office.advance(*night)
         classes |= changes
         assert set(office.send(coming_rows(classes, day(*night)), COMPLETE)) <= {"changed", "unchanged", "missing"}
-        assert office.send(exams, COMPLETE) == ["unchanged"] * 3
+        assert office.send(exams, COMPLETE, *AS_EXAMS) == ["unchanged"] * 3
     assert [office.times("Law", week) for week in (8, 9, 10)] == [["We 14"], [], ["We 10", "Fr 14"]]
     assert office.times("Art", 10) == ["Mo 16", "We 16", "Fr 14"]
     assert office.times("Music", 10) == ["Th 12"]
@@ -52,20 +53,11 @@ def test_class_that_ends_before_the_others_changes_its_hours(office):
     assert office.times("Art", 5) == ["Mo 10"]
 
 
-def test_shortened_class_makes_no_list_of_classes(office):
-    law = ranged("Law", "Fr 8-10")
-    office.send(law + dated("Art", "Mo 8-10"))
-    office.advance(2)
-    office.send(law + dated("Art", "Mo 8-10", (1, 2, 3)))
-    office.send(dated("Art", "Mo 8-10", (2, 3)), COMPLETE)
-    assert office.times("Law", 5) == ["Fr 8"]
-
-
 def test_one_exam_in_the_last_meeting_releases_no_class(office):
     office.send(ranged("Art", "We 8-10") + ranged("Law", "We 10-12") + ranged("Music", "We 12-14"))
     office.advance(10)
     exams = dated("Art", "We 8-10", [10]) + dated("Law", "Fr 8-10", [10]) + dated("Zoology", "Fr 8-10", [10])
-    office.send(exams, COMPLETE)
+    office.send(exams, COMPLETE, *AS_EXAMS)
     assert (office.times("Law", 10), office.times("Music", 10)) == (["We 10", "Fr 8"], ["We 12"])
 
 

@@ -109,7 +109,7 @@ def test_midterm_booked_by_hand_is_not_taken_for_the_final(registrar):
     registrar.book("Art A", 30, "TH 14:00-16:00", weeks=parse_week_ranges(["4"]))
     registrar.send("Art,A,30,Fr 9-12,15-15", WEEKS, adopts=True)
     assert [room[9:14] for room in registrar.rooms()] == ["MO 08", "TH 14", "FR 09"]
-    assert registrar.kinds() == ["new"], "a list of exams says nothing about classes"
+    assert registrar.kinds() == ["new", "Art A"]
     assert "also has a booking made by hand" in registrar.report.rows[0].notes[0]
 
 
@@ -202,8 +202,9 @@ COURSES, EXAMS = "Art,A,30,Mo 8-10,\nInduction,A,30,Tu 8-10,1-2\n", "Art,A,30,Fr
 
 
 def send_and_release(registrar, rows):
-    """Return the names of the missing sections."""
-    registrar.send(rows, WEEKS, releases_missing=True)
+    """Return the names of the missing sections. Rows that are all for week 15 are sent as the list of exams."""
+    is_exam_list = all(row.endswith("15-15") for row in rows.splitlines())
+    registrar.send(rows, WEEKS, releases_missing=True, list_name="exams" if is_exam_list else "")
     return [row.name for row in registrar.report.missing_bookings]
 
 
@@ -236,9 +237,9 @@ def test_exams_that_leave_a_mixed_list_first_are_released_only_once(registrar):
     assert len(registrar.rooms()) == 4
 
 
-@pytest.mark.parametrize("rest", [COURSES.splitlines()[1], COURSES.replace("Mo 8-10", "Mo 25-26")])
-def test_short_course_that_is_read_alone_stays_a_class_and_releases_no_exam(registrar, rest):
-    assert [send_and_release(registrar, rows) for rows in (COURSES, EXAMS, rest, EXAMS)] == [[]] * 4
+def test_list_of_only_a_short_course_releases_no_exam(registrar):
+    lists = COURSES, EXAMS, COURSES.splitlines()[1], EXAMS
+    assert [send_and_release(registrar, rows) for rows in lists] == [[], [], ["Art A"], []]
 
 
 @pytest.mark.parametrize("order", [1, -1])
@@ -250,14 +251,14 @@ def test_short_course_and_its_exam_have_a_booking_each(registrar, order):
 
 def test_exam_of_two_days_can_move_to_a_list_of_its_own(registrar):
     header, exam = "Course,Hours,Dates\n", "Music,Mo Tu 17-19,2026-12-07 - 2026-12-08\n"
-    for rows in (exam + "Art,Mo 8-10,", exam, "Art,Mo 8-10,"):
-        registrar.send(rows, header, releases_missing=True)
+    for rows, name in ((exam + "Art,Mo 8-10,", ""), (exam, "exams"), ("Art,Mo 8-10,", "")):
+        registrar.send(rows, header, releases_missing=True, list_name=name)
     assert len(registrar.rooms()) == 2
 
 
 def test_sender_who_may_not_amend_bookings_leaves_exams_in_their_list(registrar):
     registrar.send(COURSES + EXAMS, WEEKS)
-    registrar.send(EXAMS, WEEKS, faculty_ids=frozenset())
+    registrar.send(EXAMS, WEEKS, faculty_ids=frozenset(), list_name="exams")
     assert registrar.kinds() == ["unchanged"] * 2
 
 
@@ -476,7 +477,7 @@ def test_short_course_can_change_its_length_and_an_exam_at_its_hours_is_new(regi
     registrar.send(f"Art,A,30,Mo 8-10,{old}", WEEKS)
     for _ in range(2):
         registrar.send(f"Art,A,30,Mo 8-10,{new}", WEEKS, **ASKING)
-    assert registrar.kinds() == ["unchanged"]
+    assert registrar.kinds() == ["unchanged", *["Art A"] * (len(meetings) - 1)]
     assert [len(section.meeting_times.occurrences()) for section in registrar.sections()] == meetings
 
 

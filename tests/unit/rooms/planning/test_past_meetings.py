@@ -68,6 +68,6 @@ def test_replacement_of_a_booking_that_has_not_met_books_no_past(office: Office)
 
 def test_finished_class_leaves_its_coming_exam_alone(office: Office) -> None:
     office.advance(6)
-    office.send(dated("Art", "Fr 8-10", [10]))
+    office.send(dated("Art", "Fr 8-10", [10]), "--list", "exams")
     assert office.send(dated("Art", "Mo 9-11", [5]) + ranged("Law", "Mo We 8-10", (1, 4))) == ["new", "new"]
     assert office.times("Art", 10) == ["Fr 8"]

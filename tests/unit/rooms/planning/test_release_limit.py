@@ -7,7 +7,7 @@ from unittest.mock import patch
 import pytest
 
 from ops.services.imports.release_limit import parse_release_limit
-from tests.laws.campus import run_command
+from tests.laws.campus import NEW_VERSION, run_command
 from tests.laws.memory_server import MemoryConnection, crashing_after
 from tests.unit.rooms.planning.nightly_lists import LIMIT, SLOTS, rows, send
 from tests.unit.rooms.planning.office import ranged
@@ -57,20 +57,19 @@ def test_refused_import_logs_nothing_not_even_its_answers(office):
     seq = office.campus.history.seq
     outcome = send(rows(26) + ranged("New", "Mo 20-21"), *LIMIT, "--value", "Room:Nowhere=skip", "-o", "json")
     assert (outcome.status, outcome.stdout, office.campus.history.seq) == (1, "", seq)
-    assert "would release 32 of the list's 58 sections" in flattened(outcome)
-    assert "once without --release-limit" in flattened(outcome)
+    assert "which releases 32 sections" in flattened(outcome)
+    assert flattened(outcome).endswith("--force --release-limit 56")
 
-    outcome = send(rows(26))
+    outcome = send(rows(26), "--release-limit", 56, "--force")
     assert (outcome.status, booked_count(office)) == (0, 26)
-    assert "give it --release-limit" in flattened(outcome)
     assert send(rows(26), *LIMIT).status == 0
 
 
 @pytest.mark.parametrize(
     ("before", "after", "limit", "status"),
-    [(20, 1, "0%", 0), (21, 1, "25%", 1), (80, 60, "25%", 0), (79, 59, "25%", 1), (80, 60, "24.9%", 1)],
+    [(20, 16, "0%", 0), (20, 15, "24%", 1), (80, 60, "25%", 0), (79, 59, "25%", 1), (80, 60, "24.9%", 1)],
 )
-def test_needs_twenty_releases_and_more_than_the_share(office, before, after, limit, status):
+def test_needs_five_releases_and_more_than_the_share(office, before, after, limit, status):
     send(rows(before))
     assert send(rows(after), "--release-limit", limit).status == status
     assert booked_count(office) == (before if status else after)
@@ -80,13 +79,13 @@ def test_dry_run_shows_its_rows_and_has_the_status_of_the_import(office):
     send(rows(58))
     outcome = send(rows(26), *LIMIT, "--dry-run", "-o", "json")
     assert (outcome.status, len(outcome.rows)) == (1, 26)
-    assert "warning: the import would release 32 of" in flattened(outcome)
-    assert send(rows(26), "--dry-run").status == 0
+    assert "warning: The import would release 32 of" in flattened(outcome)
+    assert send(rows(26), *NEW_VERSION, "--dry-run").status == 0
 
 
 def test_new_rows_do_not_hide_a_list_whose_sections_all_have_other_names(office):
     send(rows(20))
-    assert "20 of the list's 20 sections" in flattened(send(rows(70, name="Law"), *LIMIT))
+    assert "20 of the list's 20 sections" in flattened(send(rows(70, name="Law"), *LIMIT, "--force"))
 
 
 def test_classes_that_are_over_and_denials_count_on_neither_side(office):
@@ -113,7 +112,7 @@ def test_sections_that_leave_cross_listed_classes_count(office):
 def test_retry_with_the_limit_continues_an_import_without_it(office):
     send(rows(58))
     with crashing_after(5):
-        send(rows(48))
+        send(rows(48), *NEW_VERSION)
     outcome = send(rows(48), *LIMIT)
     assert (outcome.status, booked_count(office)) == (0, 48)
     assert "the earlier import of the same list" in flattened(outcome)
@@ -122,12 +121,12 @@ def test_retry_with_the_limit_continues_an_import_without_it(office):
 def test_releases_of_an_interrupted_attempt_count(office):
     send(rows(58))
     with crashing_after(26):
-        send(rows(26))
+        send(rows(26), *NEW_VERSION)
     remaining = booked_count(office)
     assert 26 < remaining < 26 + 20
     assert "32 of the list's 58 sections" in flattened(send(rows(26), *LIMIT))
     assert booked_count(office) == remaining
-    assert (send(rows(26)).status, booked_count(office)) == (0, 26)
+    assert (send(rows(26), *NEW_VERSION).status, booked_count(office)) == (0, 26)
 
 
 def test_limit_holds_for_the_new_plan_after_another_import(office):
@@ -141,7 +140,9 @@ def test_limit_holds_for_the_new_plan_after_another_import(office):
     with patch.object(MemoryConnection, "before_call", staticmethod(import_longer_list)):
         outcome = send(rows(9), *LIMIT)
     assert (outcome.status, booked_count(office)) == (1, 40)
-    assert "31 of the list's 40 sections, which exceeds the limit of 25%; it was stopped" in flattened(outcome)
+    assert "31 of the list's 40 sections. Check that the export is complete. The import was stopped" in flattened(
+        outcome
+    )
 
 
 def test_limit_has_no_effect_unless_missing_sections_are_released(office):

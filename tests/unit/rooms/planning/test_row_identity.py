@@ -148,7 +148,7 @@ def test_course_can_shrink_to_a_few_weeks_and_grow_again(registrar, row, count):
 def test_exam_with_the_id_and_hours_of_its_class_is_new(registrar):
     registrar.send("50123,Art,A,20,Mo 8-10,", IDS)
     registrar.send("50123,Art,A,20,Mo 8-10,16-16", IDS)
-    assert registrar.kinds() == ["new"]
+    assert registrar.kinds() == ["new", "Art A"]
 
 
 def test_result_names_the_meetings_that_change(registrar):

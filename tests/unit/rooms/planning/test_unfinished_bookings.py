@@ -106,7 +106,7 @@ def test_list_of_exams_leaves_an_unfinished_class_alone(office):
     send(office, LAW)
     assert interrupt(ART + LAW, 2)
     unfinished = timetable(office)
-    send(office, f"Art,1,20,Fr 8-10,{day(10, 'Fr')},{day(10, 'Fr')},Small,\n")
+    send(office, f"Art,1,20,Fr 8-10,{day(10, 'Fr')},{day(10, 'Fr')},Small,\n", "--list", "exams")
     assert timetable(office)[:-1] == unfinished != []
 
 

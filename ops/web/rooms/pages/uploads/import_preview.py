@@ -22,16 +22,13 @@ from ops.text.import_plans import (
     plan_obstacles_in_words,
     section_name,
     sections_gained_by_ignoring_order,
-    unrelated_list_warning,
 )
 from ops.text.import_values import grouped_diagnostics_in_words
-from ops.text.list_kinds import other_list_notes
 from ops.text.meeting_times import prevent_line_breaks
 from ops.text.refusals import translate_refusal
 from ops.text.requests import request_in_words, room_counts_in_words
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.row_changes import cross_listing_in_words
-from ops.text.term_labels import term_label
 from ops.text.translations import Translations
 from ops.web.actions.imports import ImportJob, actor_of
 from ops.web.authentication import SignedInUser
@@ -138,7 +135,6 @@ class ImportView:
             "counts": report.counts_by_kind,
             "groups": groups,
             "plan": self._plan_template_context(preview) if preview and not job.submission else None,
-            "other_list_notes": other_list_notes(preview, self._translate) if preview else [],
             "pending": pending,
             "withdrawn": withdrawn,
             "has_effect": preview is not None and bool(changes_bookings or has_answers or updates_today),
@@ -315,7 +311,6 @@ class ImportView:
     def _plan_template_context(self, preview: ListPreview) -> Mapping[str, object]:
         translate = self._translate
         return {
-            "warning": unrelated_list_warning(preview, term_label(self._import_job.term, translate), translate),
             "outcome": outcome_in_words(preview, translate),
             "obstacles": " ".join(plan_obstacles_in_words(preview, translate)),
             "first_day": self._describe_first_day(preview) if self._import_job.parsed_file.has_hours else "",

@@ -72,7 +72,16 @@ PATH: Final = "/pedir/lista"
 SENDING_PATIENCE_S: Final = 0.5
 """How long a request waits for the sending, so that a short list shows its results before the page's next refresh."""
 
-_PREVIEW_FIELDS: Final = {"planear", "cambios", "sobrecupo", "conflictos", "faltantes", "elegidas", BUTTON_FIELD}
+_PREVIEW_FIELDS: Final = {
+    "planear",
+    "cambios",
+    "sobrecupo",
+    "conflictos",
+    "faltantes",
+    "elegidas",
+    "misma_lista",
+    BUTTON_FIELD,
+}
 """The buttons that ask for a new preview, even if no choice has changed."""
 
 
@@ -233,7 +242,11 @@ class _ImportPages:
         if earlier := self._uploads.get(str(form.get("anterior"))):
             # Ticked rows are indexes into the earlier file, until `apply_file_choices` replaces that file.
             job.parsed_file, job.options, job.file_choices = earlier.parsed_file, earlier.options, earlier.file_choices
-            job.answered_rows = earlier.answered_rows
+            job.answered_rows, job.force, job.release_limit = (
+                earlier.answered_rows,
+                earlier.force,
+                earlier.release_limit,
+            )
             unapplied_choices = FormData([*parse_qsl(str(form.get("pendientes", "")))])  # see columns.js
             if unapplied_choices.get("vista") == str(earlier.version):
                 job.options = _read_options(job.options, unapplied_choices, person)
@@ -351,6 +364,8 @@ class _ImportPages:
         if person is None or _forbidden_faculties(job, self._config, person):
             raise HTTPException(403)
         fields = await read_form(request)
+        if job.review and job.doubt and "otra_lista" in fields:
+            return await self._read_as_other_list(request, job.review, str(fields["otra_lista"]))
         if job.review and _changes_reading(fields, job.review):
             return await self._read_file_again(request, job.review, fields)
         choices = _read_file_choices(job.file_choices if "vista" in fields else FileChoices(), fields)
@@ -364,6 +379,8 @@ class _ImportPages:
             or fields.get("vista", str(job.version)) != str(job.version)
         ):
             return RedirectResponse(preview_url, 303)  # the user has not seen the current preview
+        if job.doubt and "misma_lista" in fields:
+            job.confirm_new_version()
         is_interrupted = job.submission is not None and not job.submission.is_complete and job.error is None
         is_interrupted |= job.error_code is not None  # it can continue only as a new import
         # A script that ignores the preview has not seen its ticked boxes, so it gets the command's defaults.
@@ -373,6 +390,12 @@ class _ImportPages:
         elif job.submission is None or job.error is not None:
             await self._send_unless_outdated(request, job, person, is_unseen)
         return RedirectResponse(preview_url, 303)
+
+    async def _read_as_other_list(self, request: Request, review: FileReview, name: str) -> Response:
+        """Redirect to a new preview under another name. The earlier choices concerned another list's bookings."""
+        if not Access.PROGRAMS.allows(current_user(request)):  # as for an upload
+            raise HTTPException(403)
+        return await self.handle_upload(request, FormData({**review.same_file_form, "lista": name, "anterior": ""}))
 
     async def _read_file_again(self, request: Request, review: FileReview, fields: FormData) -> Response:
         """Redirect to a new preview with the form's answers about columns, and its other choices."""
@@ -392,7 +415,12 @@ class _ImportPages:
             await job.wait_for_preview()
             if job.planning_progress is not None or job.submission is not None:
                 return
-        if job.preview is None or job.exceeded_limit is not None or job.term_refusal is not None:
+        if (
+            job.preview is None
+            or job.exceeded_limit is not None
+            or job.term_refusal is not None
+            or job.doubt is not None
+        ):
             return
         if self._is_preview_outdated(job, person):
             await job.refresh_preview(person.actor)

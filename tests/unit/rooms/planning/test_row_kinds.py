@@ -1,22 +1,13 @@
-"""A faculty's unnamed lists of classes and of exams leave each other's bookings alone."""
-
-from pathlib import Path
+"""Rows find their classes and exams whatever their lengths, within one list and beside a list of exams."""
 
 import pytest
 
-from tests.laws.campus import run_command
-from tests.unit.rooms.planning.office import HEADER, dated, day, ranged
+from tests.unit.rooms.planning.office import dated, day, ranged
 
 COMPLETE = "--release-missing"
+AS_EXAMS = "--list", "exams"
 BY_WEEKS = "Course,Section,Students,Hours,Weeks\n"
 CLASSES = ranged("Art", "Mo 8-10") + ranged("Law", "Tu 10-12") + ranged("Music", "Th 10-12")
-
-
-def notes_of(rows, *options):
-    """Return what a preview prints besides its rows, and its exit status."""
-    Path("list.csv").write_text(HEADER + rows)
-    outcome = run_command("import", "list.csv", "--faculty", 1, "--dry-run", "-o", "json", *options)
-    return [line for line in outcome.stderr.splitlines() if line.startswith("note: ")], outcome.status
 
 
 def weeks_at(office, course, time):
@@ -27,36 +18,16 @@ def test_exam_in_a_last_meeting_releases_no_class(office):
     office.send(CLASSES + ranged("Zoology", "We 8-10", (1, 5)))
     office.advance(5)
     exams = dated("Zoology", "We 8-10", [5]) + dated("Law", "Fr 14-16", [5])
-    assert office.send(exams, COMPLETE) == ["unchanged", "new"]
+    assert office.send(exams, COMPLETE, *AS_EXAMS) == ["unchanged", "new"]
     assert [office.times(course, 6) for course in ("Art", "Law", "Music")] == [["Mo 8"], ["Tu 10"], ["Th 10"]]
-
-
-def test_note_names_the_bookings_that_are_held_back(office):
-    office.send(dated("Art", "Mo 8-10") + dated("Law", "Tu 10-12") + dated("Music", "Th 10-12"))
-    office.advance(10)
-    last_meetings = dated("Art", "Mo 8-10", [10]) + dated("Law", "Tu 10-12", [10])
-    [note], status = notes_of(last_meetings, COMPLETE)
-    assert status == 0
-    assert "Music 1" in note and "aulario release" in note and "Art" not in note
-    assert office.booking("Music", day(10, "Th")).transaction_id[:8] in note
-    assert office.send(last_meetings, COMPLETE) == ["unchanged"] * 2
-    assert office.times("Music", 10) == ["Th 10"]
-
-
-def test_plain_lists_get_no_note(office):
-    exams = dated("Art", "Fr 14-16", [6]) + dated("Law", "Fr 16-18", [7])
-    office.send(CLASSES)
-    assert notes_of(exams, COMPLETE) == ([], 0)
-    office.send(exams)
-    assert notes_of(ranged("Art", "Mo 8-10") + ranged("Zoology", "We 8-10"), COMPLETE) == ([], 0)
 
 
 @pytest.mark.parametrize("form", ["dates", "weeks"])
 def test_tests_that_gain_dates_stay_in_their_list(office, form):
     def send_tests(*weeks):
         if form == "dates":
-            return office.send(dated("Art", "Fr 14-16", weeks), COMPLETE)
-        return office.send(f'Art,1,20,Fr 14-16,"{",".join(map(str, weeks))}"\n', COMPLETE, header=BY_WEEKS)
+            return office.send(dated("Art", "Fr 14-16", weeks), COMPLETE, *AS_EXAMS)
+        return office.send(f'Art,1,20,Fr 14-16,"{",".join(map(str, weeks))}"\n', COMPLETE, *AS_EXAMS, header=BY_WEEKS)
 
     office.send(CLASSES)
     send_tests(2, 4, 6)
@@ -65,22 +36,8 @@ def test_tests_that_gain_dates_stay_in_their_list(office, form):
     assert set(send_tests(2, 4, 6, 8, 10)) == {"changed"}
     assert weeks_at(office, "Art", "Fr 14") == [2, 4, 6, 8, 10]
     assert weeks_at(office, "Art", "Mo 8") == list(range(1, 11))
-    assert office.send(dated("Law", "Fr 8-10", [9]), COMPLETE) == ["new"]
+    assert office.send(dated("Law", "Fr 8-10", [9]), COMPLETE, *AS_EXAMS) == ["new"]
     assert weeks_at(office, "Art", "Fr 14") == []
-
-
-@pytest.mark.parametrize("course", ["Art", "Zoology"])
-def test_first_list_of_four_tests_takes_no_class_and_gets_advice(office, course):
-    office.send(CLASSES)
-    tests = dated(course, "Fr 14-16", (2, 4, 6, 8)) + dated("Law", "Fr 8-10", [9])
-    notes, _ = notes_of(tests)
-    assert any(f"new booking of {course} 1" in note and "--list" in note for note in notes)
-    assert office.send(tests, COMPLETE) == ["new", "new"]
-    assert [office.times(each, 3) for each in ("Art", "Law", "Music")] == [["Mo 8"], ["Tu 10"], ["Th 10"]]
-
-    assert office.send(tests, "--list", "exams") == ["changed", "changed"]
-    assert office.send(CLASSES, COMPLETE) == ["unchanged"] * 3
-    assert weeks_at(office, course, "Fr 14") == [2, 4, 6, 8]
 
 
 def test_dates_that_join_into_a_long_row_are_booked_once(office):
@@ -117,23 +74,24 @@ def test_shortened_class_keeps_its_booking(office):
 def test_exam_in_one_of_two_last_meetings_leaves_the_other(office):
     office.send(dated("Art", "Mo 8-10"))
     office.advance(9)
-    assert office.send(dated("Art", "Mo 8-10", [10], students=45), COMPLETE) == ["new"]
+    assert office.send(dated("Art", "Mo 8-10", [10], students=45), COMPLETE, *AS_EXAMS) == ["new"]
     assert office.times("Art", 9) == ["Mo 8"]
 
 
 def test_make_up_date_does_not_take_the_exam(office):
     office.send(CLASSES)
-    office.send(dated("Art", "Fr 14-16", [9]))
+    office.send(dated("Art", "Fr 14-16", [9]), *AS_EXAMS)
     with_make_up = CLASSES + dated("Art", "We 14-16", [4])
-    [note], _ = notes_of(with_make_up)
-    assert "Art 1" in note
     assert office.send(with_make_up, COMPLETE) == [*["unchanged"] * 3, "new"]
     assert (office.times("Art", 4), office.times("Art", 9)) == (["Mo 8", "We 14"], ["Mo 8", "Fr 14"])
 
 
 def test_list_of_several_exams_does_not_take_a_make_up_date(office):
     office.send(CLASSES + dated("Art", "We 14-16", [4]))
-    assert office.send(dated("Art", "Fr 14-16", [9]) + dated("Law", "Fr 8-10", [9]), COMPLETE) == ["new", "new"]
+    assert office.send(dated("Art", "Fr 14-16", [9]) + dated("Law", "Fr 8-10", [9]), COMPLETE, *AS_EXAMS) == [
+        "new",
+        "new",
+    ]
     assert office.times("Art", 4) == ["Mo 8", "We 14"]
 
 
@@ -156,12 +114,11 @@ def test_list_that_moves_a_postponed_exam_is_a_conflict(office, today):
     assert [each.day for each in office.meetings("Art")] == [day(7, "Th")]
 
 
-@pytest.mark.parametrize("options", [(), ("--list", "exams")])
 @pytest.mark.parametrize("hours", ["Mo 8-10", "Mo 14-16"])
-def test_exam_takes_the_day_of_a_cancelled_meeting(office, hours, options):
+def test_exam_takes_the_day_of_a_cancelled_meeting(office, hours):
     office.send(CLASSES)
     office.cancel("Art", day(5))
-    assert office.send(dated("Art", hours, [5]), *options) == ["new"]
+    assert office.send(dated("Art", hours, [5]), *AS_EXAMS) == ["new"]
     assert len(office.rooms("Art", day(5))) == 1
 
 
@@ -183,19 +140,20 @@ def test_courses_with_different_codes_or_none_are_not_renamed(office, old, new):
 
 
 @pytest.mark.parametrize("unchanged", ["", dated("Art", "Mo We 8-10", [10])])
-def test_repeating_an_unsure_list_releases_no_exam(office, unchanged):
+def test_list_of_last_meetings_releases_no_exam(office, unchanged):
     office.send(dated("Art", "Mo We 8-10") + dated("Law", "Tu 10-12") + dated("Music", "Th 8-10"))
-    office.send(dated("Art", "Fr 14-16", [10]) + dated("Law", "Fr 16-18", [10]) + dated("Music", "Fr 12-14", [10]))
+    office.send(
+        dated("Art", "Fr 14-16", [10]) + dated("Law", "Fr 16-18", [10]) + dated("Music", "Fr 12-14", [10]), *AS_EXAMS
+    )
     office.advance(10)
     rows = unchanged + dated("Law", "We 10-12", [10])
-    assert any("new booking of Law 1" in note and "--list" in note for note in notes_of(rows)[0])
     office.send(rows, COMPLETE)
     assert [office.times(course, 10)[-1] for course in ("Art", "Law", "Music")] == ["Fr 14", "Fr 16", "Fr 12"]
 
 
 def test_last_meeting_on_a_new_weekday_does_not_take_the_exam(office):
     office.send(dated("Art", "Tu Th 8-10") + dated("Law", "Mo 10-12"))
-    office.send(dated("Art", "Fr 14-16", [10]) + dated("Law", "Fr 16-18", [10]))
+    office.send(dated("Art", "Fr 14-16", [10]) + dated("Law", "Fr 16-18", [10]), *AS_EXAMS)
     office.advance(10, "We")
     office.send(dated("Art", "Th 8-10", [10]) + dated("Law", "We 10-12", [10]), COMPLETE)
     assert (office.times("Art", 10)[-1], office.times("Law", 10)[1:]) == ("Fr 14", ["We 10", "Fr 16"])
@@ -204,28 +162,15 @@ def test_last_meeting_on_a_new_weekday_does_not_take_the_exam(office):
 def test_exam_with_its_own_title_moves_into_the_last_week(office):
     header = "Course,Section,Title,Date,Hours\n"
     office.send(CLASSES)
-    office.send(f"Art,1,Final,{day(9, 'Fr')},14-16\n", header=header)
+    office.send(f"Art,1,Final,{day(9, 'Fr')},14-16\n", *AS_EXAMS, header=header)
     office.advance(9, "We")
-    assert office.send(f"Art,1,Final,{day(10, 'Fr')},14-16\n", header=header) == ["changed"]
+    assert office.send(f"Art,1,Final,{day(10, 'Fr')},14-16\n", *AS_EXAMS, header=header) == ["changed"]
 
 
 def test_four_tests_do_not_replace_a_class_of_six_dates(office):
     office.send(dated("Art", "Mo 8-10", range(2, 8)) + dated("Law", "Tu 10-12", range(2, 8)))
-    assert office.send(dated("Art", "Fr 14-16", (3, 5, 7, 9)), COMPLETE) == ["new"]
+    assert office.send(dated("Art", "Fr 14-16", (3, 5, 7, 9)), COMPLETE, *AS_EXAMS) == ["new"]
     assert weeks_at(office, "Art", "Mo 8") == weeks_at(office, "Law", "Tu 10") == list(range(2, 8))
-
-
-def test_list_that_gets_a_name_keeps_its_edits(office):
-    rows = dated("Art", "Mo 8-10") + ranged("Law", "Tu 8-10") + ranged("Music", "We 8-10")
-    office.send(rows)
-    office.cancel("Art", day(9))
-    office.run("change", office.booking("Law", day(9, "Tu")).transaction_id, "--seats", 45)
-    office.run("release", office.booking("Music", day(9, "We")).transaction_id, "--faculty", 1, "--reason", "dropped")
-    meetings = office.meetings("")
-    assert office.send(rows, COMPLETE, "--list", "classes") == ["changed", "changed", "unchanged"]
-    assert office.meetings("") == meetings
-    office.send(ranged("Zoology", "Fr 8-10"), COMPLETE)
-    assert len(office.meetings("Law")) == 10
 
 
 def test_last_meeting_changes_its_weekday_beside_longer_classes(office):
@@ -241,5 +186,5 @@ def test_last_meeting_changes_its_weekday_beside_longer_classes(office):
 def test_tests_in_each_remaining_week_leave_the_class(office):
     office.send(dated("Art", "Th 12-14"))
     office.advance(8)
-    office.send(dated("Art", "Tu 16-18", (8, 9, 10), students=45), COMPLETE)
+    office.send(dated("Art", "Tu 16-18", (8, 9, 10), students=45), COMPLETE, *AS_EXAMS)
     assert office.times("Art", 9) == ["Tu 16", "Th 12"]
