@@ -9,6 +9,14 @@ SETTINGS = {"AULARIO_NOW": "2026-10-14 09:00"}
 NUMBERS = count(1)
 ROOMS = "Room,Building,Seats,Equipment\nA-1,A,48,\nA-2,A,120,projector\n"
 COURSES = "Faculty,Course,Students,Hours\n1,History,110,Tu 10-12\n1,Health,101,Tu 10-12\n"
+STATUSES = {
+    "draft": ("--open-to", "operators", "--no-publish"),
+    "draft for faculties": ("--open-to", "faculties", "--no-publish"),
+    "published": ("--open-to", "operators", "--publish"),
+    "open to faculties": ("--open-to", "faculties", "--publish"),
+    "open to everyone": ("--open-to", "everyone", "--publish"),
+}
+"""The options of `term rules` for each status of a term."""
 
 
 @pytest.fixture

@@ -1,11 +1,15 @@
 """Book all that have a free room: one preview, one confirmation and one undo."""
 
 import pytest
+from playwright.sync_api import expect
 
+from nodes.rooms.clients.sender import Sender
+from nodes.rooms.wire.messages import UNKNOWN, Res
 from ops.log.local_log import LocalLog
 from ops.web.actions import room_batch
 from projections.rooms.queries.import_changes import last_import
 from tests.web.denied_sections import SETTINGS as SETTINGS
+from tests.web.denied_sections import STATUSES
 from tests.web.denied_sections import book_event as book_event
 from tests.web.denied_sections import book_weekly as book_weekly
 from tests.web.denied_sections import import_list as import_list
@@ -195,11 +199,71 @@ def test_coordinator_books_and_undoes_only_their_own_faculty(site, browse, term,
     assert not browse(f"/hoy?periodo={term}", "auditor:local", language="en").links(BUTTON)
 
 
-def test_preview_names_the_rule_that_stops_a_coordinator(site, term, freed_rooms, open_preview):
-    site.run("term", "rules", term, "--open-to", "operators")
+def test_coordinator_gets_no_button_in_a_term_for_operators(site, browse, term, freed_rooms, open_preview):
     page = open_preview(*COORDINATOR)
-    assert page.count("[role=alert]")
+    site.run("term", "rules", term, "--open-to", "operators")
+    assert not browse(f"/hoy?periodo={term}", *COORDINATOR, language="en").links(BUTTON)
+    page.submit()
+    assert page.count("[role=alert]", "operators")
     assert not page.count("main button")
+
+
+@pytest.mark.parametrize("language", ["en", "es"])
+@pytest.mark.parametrize(
+    "rules", [*STATUSES.values(), ("--hours", "Mo-Fr 14-18", "--lock-past")], ids=[*STATUSES, "outside the hours"]
+)
+def test_operator_books_what_today_offers_under_any_rules(site, visit, term, freed_rooms, rules, language):
+    site.run("term", "rules", term, *rules)
+    page = visit(f"/hoy?periodo={term}", language=language)
+    expect(page.locator("#no_room")).to_contain_text(f"{term}-2")
+    page.click("#book-all")
+    expect(page.locator("#placed td a")).to_have_text(["Health", "Law"])
+    page.click("button.main")
+    expect(page.locator("#batch-outcome.done")).to_contain_text("2")
+    assert pending(site, term) == {}
+
+
+@pytest.mark.parametrize(("language", "rule"), [("en", "opening hours"), ("es", "horario")])
+def test_section_that_a_rule_refuses_leaves_its_room_to_another(
+    site, browse, visit, term, import_list, book_weekly, language, rule
+):
+    cancel = book_weekly("We 7-21")
+    import_list(f"{HEADER}1,Dawn,110,We 7-10\n1,Law,101,We 9-11\n1,Night,101,We 19-21\n")
+    cancel()
+    site.run("term", "rules", term, "--hours", "Mo-Fr 8-18")
+    page = visit.show(browse(f"/hoy?periodo={term}", *COORDINATOR, language=language))
+    page.click("#book-all")
+    expect(page.locator("#refused li")).to_contain_text([rule, rule])
+    page.click("button.main")
+    expect(page.locator("#batch-outcome.done")).to_be_visible()
+    assert pending(site, term) == {"Dawn": "no_room", "Night": "no_room"}
+    page.click("#book-all")
+    expect(page.locator("#refused li")).to_contain_text(["Night"])
+    expect(page.locator("#summary")).to_have_count(0)  # a room is free
+
+
+@pytest.mark.parametrize(
+    ("language", "notice", "button"),
+    [("en", "was interrupted", "Book the rest"), ("es", "se interrumpió", "Reservar el resto")],
+)
+def test_interrupted_batch_offers_to_finish(site, visit, term, freed_rooms, monkeypatch, language, notice, button):
+    page = visit(f"/hoy/reservar?periodo={term}", language=language)
+    form = {field.get_attribute("name"): field.input_value() for field in page.locator("main [type=hidden]").all()}
+    with monkeypatch.context() as patch:  # the connection fails after the correction for Health
+        patch.setattr(Sender, "request_rooms", lambda _self, _id, lost: Res(lost.transaction_id, UNKNOWN, None, ""))
+        page.click("button.main")
+        expect(page.locator("#batch-outcome")).to_contain_text(notice)
+    assert pending(site, term) == {"Law": "no_room"}
+    # After a restart of the web server, the user sends the form again or only opens the start page.
+    assert notice in site.browse("/hoy", language=language).post(f"/hoy/reservar?periodo={term}", form).text
+    page.goto(f"/hoy?periodo={term}")
+    expect(page.locator("#batch-outcome")).to_contain_text(notice)
+    page.get_by_role("link", name=button).click()
+    page.click("button.main")
+    expect(page.locator("#batch-outcome.done")).to_be_visible()
+    assert pending(site, term) == {}
+    page.goto(f"/hoy?periodo={term}")
+    expect(page.locator("#batch-outcome")).to_have_count(0)
 
 
 def test_pages_look_right(browse, term, freed_rooms, check_look):

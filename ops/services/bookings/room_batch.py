@@ -27,8 +27,8 @@ from ops.services.imports.log_access import ImportLog
 from ops.services.imports.permissions import may_change_faculty, operator_of
 from ops.services.plans import Actor
 from ops.text.reasons import FREE_ROOM_BOOKED
-from projections.rooms.commands import ACCEPTED, Command, CorrectPlacements, PlacementChange, Result
-from projections.rooms.domain.attribution import ROOM_BATCH_PREFIX
+from projections.rooms.commands import ACCEPTED, DENIED, Command, CorrectPlacements, PlacementChange, Result
+from projections.rooms.domain.attribution import ROOM_BATCH_PREFIX, Attribution, with_planned_count
 from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement
 from projections.rooms.domain.origin import short_digest
 from projections.rooms.domain.periods import ALWAYS, Times, union
@@ -46,12 +46,16 @@ from projections.rooms.queries.unplaced_meetings import UnplacedMeetings
 
 
 class BatchRow(NamedTuple):
-    """A class's new rooms and its remaining unplaced meetings. `request` is the number of its booking or denial."""
+    """A class's new rooms and its remaining unplaced meetings. `request` is the number of its booking or denial.
+
+    `refusal` is set if the class stays without a room for another cause than a lack of rooms.
+    """
 
     request: int
     name: str
     placements: Sequence[RoomPlacement]
     unplaced: DatedTimes
+    refusal: Result | None = None
 
 
 class BatchRequest(NamedTuple):
@@ -70,6 +74,10 @@ class RoomBatch(NamedTuple):
     corrections: Sequence[CorrectPlacements]
     requests: Sequence[BatchRequest]
     refusal: Result | None = None
+
+    @property
+    def import_id(self) -> str:
+        return with_planned_count(self.id, sum(bool(row.placements) for row in self.rows))
 
     @property
     def digest(self) -> str:
@@ -161,6 +169,7 @@ class _BatchPlanner:
         self._batch_id = batch_id
         self._dry_run = DryRun(rooms_machine(state), state.seq, wall_clock_us(), config.faculty_names())
         self._dry_run.since = str(self._dry_run.now.day)
+        self._role = OPERATOR_ROLE if operator_of(actor) else FACULTY_ROLE
         self._rows: list[BatchRow] = []
 
     def plan(self, candidates: _Candidates) -> RoomBatch:
@@ -179,7 +188,10 @@ class _BatchPlanner:
         plannable, sections, others = [], [], []
         for each in denied:
             request, faculty_id = each.request, each.section.faculty_id
-            if request.classrooms + request.labs == 1 and request.fit and each.section.fit.hours:
+            answer = self._dry_run.answer_to(self._booking_command(faculty_id, request))
+            if _is_refusal(answer):  # planning it would take a room from a section that can be booked
+                self._leave_out(each.section, answer)
+            elif request.classrooms + request.labs == 1 and request.fit and each.section.fit.hours:
                 program_id = self._dry_run.program_id(faculty_id, request.program)
                 plannable.append(each)
                 sections.append(
@@ -190,22 +202,30 @@ class _BatchPlanner:
         rooms = plan_rooms(self._dry_run.state, term, sections, ignore_order=True).rooms if sections else ()
         for (section, request), room_id in zip(plannable, rooms, strict=True):
             if room_id is None:
-                self._rows.append(BatchRow(section.request, section.name, (), section.when))
+                self._leave_out(section)
             else:
                 yield from self._try_request(section, request._replace(planned=room_id))
         for section, request in others:
             yield from self._try_request(section, request._replace(planned=None, planned_only=False))
 
     def _try_request(self, section: PendingSection, request: ProgramRequest) -> Iterator[BatchRequest]:
-        result = self._dry_run.execute(build_booking(self._config, {}, section.faculty_id, request))
+        result = self._dry_run.execute(self._booking_command(section.faculty_id, request))
         if not isinstance(result, Result) or result.status != ACCEPTED:
-            self._rows.append(BatchRow(section.request, section.name, (), section.when))
+            self._leave_out(section, result)
             return
         self._add_row(section, result.transaction_id, ALWAYS)
         rooms = (*result.classrooms, *result.labs, *result.mobile)
         if len(rooms) == request.classrooms + request.labs:  # a spread or partial request cannot name its rooms
             request = request._replace(planned=rooms[0], also_planned=rooms[1:], planned_only=True)
         yield BatchRequest(section.faculty_id, request, rooms)
+
+    def _booking_command(self, faculty_id: int, request: ProgramRequest) -> Command:
+        """Return a request as the primary gets it. Without the actor's role, it would count as a faculty's."""
+        return build_booking(self._config, {}, faculty_id, request._replace(attribution=Attribution(role=self._role)))
+
+    def _leave_out(self, section: PendingSection, answer: object = None) -> None:
+        refusal = answer if isinstance(answer, Result) and _is_refusal(answer) else None
+        self._rows.append(BatchRow(section.request, section.name, (), section.when, refusal))
 
     def _add_row(self, section: PendingSection, transaction_id: str, times: Times) -> None:
         booking = self._dry_run.booking(section.faculty_id, transaction_id)
@@ -238,15 +258,20 @@ class _BatchPlanner:
                 )
 
     def _find_refusal(self, dry_run: DryRun, batch: RoomBatch) -> Result | None:
-        """Try the commands as they will be sent, now under the rules that the term has for the actor."""
+        """Try the commands as they will be sent, now with the corrections under the actor's rules too."""
         if dry_run.term(self._term).rules is not None:
-            dry_run.role = OPERATOR_ROLE if operator_of(self._actor) else FACULTY_ROLE
+            dry_run.role = self._role
         commands: list[Command] = list(batch.corrections)
-        commands += [build_booking(self._config, {}, each.faculty_id, each.message) for each in batch.requests]
+        commands += [self._booking_command(each.faculty_id, each.message) for each in batch.requests]
         for answer in map(dry_run.execute, commands):
             if isinstance(answer, Result) and answer.status != ACCEPTED:
                 return answer
         return None
+
+
+def _is_refusal(answer: object) -> bool:
+    """Return whether a request has failed for another cause than a lack of rooms."""
+    return isinstance(answer, Result) and answer.status not in (ACCEPTED, DENIED)
 
 
 def _key_of(section: PendingSection) -> tuple[int, str]:

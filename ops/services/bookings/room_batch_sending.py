@@ -13,7 +13,7 @@ from ops.services.bookings.room_batch import RoomBatch
 from ops.services.imports.log_access import ImportLog
 from ops.services.imports.undo_sending import preview_undo, send_undo
 from ops.services.plans import Actor
-from projections.rooms.commands import ACCEPTED
+from projections.rooms.commands import ACCEPTED, UNAVAILABLE
 from projections.rooms.directory.commands import INVALID_GRANT
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.history.store import RequestHistory
@@ -36,22 +36,22 @@ def send_room_batch(log: ImportLog, sender: Sender, actor: Actor, batch: RoomBat
         if isinstance(answer, Res) and answer.code == INVALID_GRANT:
             raise GrantRefused
         if not is_as_planned:
-            is_unanswered = isinstance(answer, Res) and answer.status == UNKNOWN
+            is_unanswered = isinstance(answer, Res) and answer.status in (UNKNOWN, UNAVAILABLE)
             outcome = BatchOutcome.INTERRUPTED if is_unanswered else BatchOutcome.NOT_BOOKED
             break
     logged = log.query_after(lambda history: find_logged_batch(history, batch.id), receipt)
     if outcome == BatchOutcome.NOT_BOOKED and logged is not None:
-        return _take_back(log, sender, actor, batch.id)
+        return _take_back(log, sender, actor, batch.import_id)
     return outcome
 
 
 def find_logged_batch(history: RequestHistory, batch_id: str) -> LoggedImport | None:
-    return next((logged for logged in list_imports(history) if logged.id == batch_id), None)
+    return next((logged for logged in list_imports(history) if logged.id.startswith(batch_id)), None)
 
 
 def _send_commands(sender: Sender, batch: RoomBatch) -> Iterator[tuple[RegistrarAnswer, bool]]:
     """Send one command at a time, and yield its answer and whether that is the planned one."""
-    attribution = Attribution(import_id=batch.id)
+    attribution = Attribution(import_id=batch.import_id)
     for correction in batch.corrections:
         message = correction_request(correction._replace(attribution=attribution))
         answer = sender.send(message, principal(correction.actor))

@@ -69,6 +69,7 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
     room_lists: PendingLists = Uploads()
     previews = CorrectionPreviews(config, follower)
     answer_results: answers.ResultStore = Uploads(answers.RESULTS_KEPT)
+    batches = room_batch.RoomBatches(follower.history)
 
     @asynccontextmanager
     async def lifespan(pages: live_updates.LiveUpdateHub) -> AsyncIterator[None]:
@@ -86,7 +87,7 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
         routes=[
             # Routes are tried in order, and visitors send most requests.
             *(public_timetable.build_routes(follower, map_builder) if config.web.public_timetable else ()),
-            *today.build_routes(config, directory, follower, map_builder, answer_results),
+            *today.build_routes(config, directory, follower, map_builder, answer_results, batches),
             *answers.build_routes(config, follower, answer_results),
             *tour.build_routes(directory),
             *rooms.build_routes(config, follower, map_builder),
@@ -100,7 +101,7 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
             *my_week.build_routes(follower.history),
             *own_booking.build_routes(follower, commands),
             *request_page.build_routes(follower, map_builder),
-            *room_batch.build_routes(config, follower),
+            *room_batch.build_routes(config, follower, batches),
             *offers.build_routes(follower, commands),
             *meeting_changes.build_routes(follower, map_builder, previews),
             *imports.build_routes(config, directory, follower, map_builder, uploads),

@@ -52,6 +52,19 @@ _STORED_FIELDS: Final = Attribution._fields.index("role")
 ROOM_BATCH_PREFIX: Final = "rooms-"
 """Begins the import id that the events of *Book all that have a free room* share, so that one undo covers them."""
 
+_COUNT_SEPARATOR: Final = "-of-"
+
 
 def is_room_batch(import_id: str) -> bool:
     return import_id.startswith(ROOM_BATCH_PREFIX)
+
+
+def with_planned_count(batch_id: str, count: int) -> str:
+    """Add the number of its classes to a batch's id, so that the log shows whether the batch was interrupted."""
+    return f"{batch_id}{_COUNT_SEPARATOR}{count}"
+
+
+def planned_count_of(import_id: str) -> int:
+    """Return the number that `with_planned_count` added, or 0 for a list or a batch of an earlier release."""
+    count = import_id.partition(_COUNT_SEPARATOR)[2]
+    return int(count) if is_room_batch(import_id) and count.isdecimal() else 0

@@ -24,7 +24,7 @@ from ops.web.live.overviews import OverviewCache
 from ops.web.rooms.pages.administration.first_steps import first_steps
 from ops.web.rooms.pages.approvals.answers import ResultStore, pending_requests_context
 from ops.web.rooms.pages.bookings.new_request import bookable_faculties
-from ops.web.rooms.pages.bookings.room_batch import room_batch_context
+from ops.web.rooms.pages.bookings.room_batch import RoomBatches
 from ops.web.rooms.pages.pending_decisions import PAGE_ROWS, pending_decision_groups, user_faculty_ids
 from ops.web.rooms.pages.schedules.day import signed_in_audience
 from ops.web.rooms.pages.tour import LIST_PATH, tour_links
@@ -70,6 +70,7 @@ def build_routes(
     follower: LogFollower,
     map_builder: RoomMapBuilder,
     answer_results: ResultStore,
+    batches: RoomBatches,
 ) -> Sequence[PageRoute]:
     """Return the routes of the start page."""
     history = follower.history
@@ -181,7 +182,7 @@ def build_routes(
             rules=history.rules(overview.term),
             name_warnings=load_name_warnings(translate, history.seq) if operator_principal(person) else (),
             **pending_requests_context(request, history, answer_results),
-            **room_batch_context(request, history, overviews),
+            batch=batches.describe(request, overviews),
             tour_links=tour_links(directory, person, overview),
             tour_list_url=LIST_PATH,
             import_lines=list_import_lines(config, history, translate, faculty_ids),

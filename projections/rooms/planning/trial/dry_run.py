@@ -215,6 +215,10 @@ class DryRun:
         self._apply_decision(decision)
         return decision.answer
 
+    def answer_to(self, command: Command) -> object:
+        """Return the answer that a command would get, without applying it."""
+        return self._decide(command).answer
+
     def _decide(self, command: Any) -> Decision:
         if self.role:
             command = command._replace(attribution=Attribution(role=self.role))
