@@ -14,6 +14,7 @@ from ops.lists.files.diagnostics import UNREAD_TIMES, UNUSABLE_ANSWERS
 from ops.lists.files.tables import SourceRow
 from ops.lists.tables.columns import Column
 from projections.rooms.directory.events import ImportAnswersSaved
+from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.planning.import_options import RoomlessSection
 from projections.rooms.planning.imported_request import ImportedRequest
 
@@ -44,6 +45,7 @@ class RequestImport:
     `column_table` is how the preview shows the columns, and `meanings` are in force.
     `answer_notes` say how kept answers are used, and `answers_to_save` changes them.
     `answers_to_copy` only files them under the list's name, so an import that changes nothing else does not log it.
+    `line_times` has the own meetings of each line that was merged with lines at other times.
     `file_sha256` is the hash of the file's bytes, or empty for rows that came from no file.
     `exported` and `roomless_sections` are as in `ListContext`.
     `rows_outside_term` describes those of `skipped_rows` that have a single date outside the term.
@@ -56,6 +58,7 @@ class RequestImport:
     skipped_rows: Sequence[SkippedRow] = ()
     times_texts: Mapping[str, str] = field(default_factory=dict)
     source_rows: Mapping[str, Sequence[SourceRow]] = field(default_factory=dict)
+    line_times: Mapping[SourceRow, Hours] = field(default_factory=dict)
     sheets: Sequence[str] = ()
     similar_sheets: Sequence[str] = ()
     unknown_faculties: Mapping[str, int] = field(default_factory=dict)

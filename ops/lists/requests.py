@@ -60,7 +60,8 @@ from ops.lists.times.meeting_rows import RowTimesParser
 from ops.lists.times.row_weeks import RowWeeksParser
 from ops.lists.times.schedule_columns import unused_times
 from ops.lists.times.week_numbering import TERM_WEEKS
-from projections.rooms.domain.requirements import section_name
+from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.requirements import Requirements, section_name
 from projections.rooms.planning.import_options import RoomlessSection
 
 _RELEVANT_WORDS: Final = SECTIONS.all_words | DESCRIPTIVE_WORDS
@@ -145,6 +146,7 @@ def _read_source(
         problems=problems.all(),
         skipped_rows=[row._replace(former_keys=former_keys.get(table.source_rows(row.row)[0], ())) for row in left_out],
         roles_to_keep=roles_to_keep(whole_table),
+        line_times=_find_line_times(table, sections, times_parser, weeks_parser),
         file_sha256=source.sha256,
         unknown_faculties=row_parser.unknown_faculties,
         meanings=list(table.meanings.all()) if table.meanings else (),
@@ -206,6 +208,18 @@ def _find_roomless_sections(
         if is_course and (faculty_id, name) not in unclear:
             roomless.add(RoomlessSection(faculty_id, name, table.cell(row, CRN)))
     return frozenset(roomless)
+
+
+def _find_line_times(
+    table: DetectedTable, sections: Sequence[ImportedSection], times_parser: RowTimesParser, weeks: RowWeeksParser
+) -> dict[SourceRow, Hours]:
+    line_times = {}
+    for section in sections:
+        for row in section.rows if len(section.rows) > 1 else ():
+            own = Requirements(hours=times_parser.hours(row), weeks=weeks.schedule(row).weeks)
+            if (own.hours, own.weeks) != section.weekly_times:
+                line_times.update(dict.fromkeys(table.source_rows(row), own.times))
+    return line_times
 
 
 def _build_requests(

@@ -320,16 +320,15 @@ def copy_shows_reported_rooms(change):
 
 
 def _lines_of_result(change, first):
-    """Yield the lines of which any may show a result's booking, if each of them has a booking of its own.
+    """Yield the lines of which any may show a result's rooms.
 
-    Nothing tells equal lines apart, and an import does not log that it took lines with equal times for duplicates.
+    Nothing tells equal lines apart. Lines that share a booking have one result, and each shows only its own meetings.
     """
     lines = dict(enumerate(change.sent_list.lines, 2))
     reported = {result["line"] for result in change.outcome.rows}
     row = lines[first]
     for line, other in lines.items():
-        has_same_meetings = section_of_row(other) == section_of_row(row) and times_of_row(other) == times_of_row(row)
-        if other == row or (has_same_meetings and line not in reported):
+        if other == row or (section_of_row(other) == section_of_row(row) and line not in reported):
             yield line
 
 

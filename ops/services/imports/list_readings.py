@@ -18,6 +18,7 @@ from ops.lists.request_import import RequestImport
 from ops.services.imports.list_reader import ReadOptions
 from ops.services.imports.row_matching import Agreement, BookedRow, TermRequests
 from projections.rooms.domain.name_matching import name_key
+from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import section_name
 from projections.rooms.planning.connected_groups import connected_groups
 
@@ -142,7 +143,9 @@ class ListReadings:
     def _match(self, parsed_file: RequestImport, list_name: str) -> _Matches:
         matches = {}
         for match in self._requests.match_rows(parsed_file, list_name):
-            matches.update(dict.fromkeys(parsed_file.source_rows[match.row.transaction_id], match))
+            for line in parsed_file.source_rows[match.row.transaction_id]:
+                hours = parsed_file.line_times.get(line)
+                matches[line] = match._replace(line_times=Times.of(hours)) if hours else match
         return matches
 
 

@@ -47,12 +47,14 @@ class BookedRow(NamedTuple):
     """A row and its request, if it has one.
 
     `borrowed_times` are the row's meetings if that request was made for other rows; see `find_borrowed_times`.
+    `line_times` are the meetings of one line, if the row combines lines with different times.
     """
 
     row: ImportedRequest
     booking: Booking | None = None
     agreement: Agreement = Agreement.NONE
     borrowed_times: Times | None = None
+    line_times: Times | None = None
 
     @property
     def is_unchanged(self) -> bool:
@@ -69,22 +71,23 @@ class BookedList(NamedTuple):
 
 
 class TermRequests:
-    """A term's requests. With `first_day`, their sections are described from that day on.
+    """A term's requests, with which rows are matched as by an import on `today`. It defaults to the current day.
 
-    Rows are matched as by an import on `today`, which defaults to the current day.
+    `first_day` is the day from which the rows' rooms are shown: `today`, or None for the `whole_term`.
     """
 
     def __init__(
-        self, history: RequestHistory, term: str, first_day: date | None = None, today: date | None = None
+        self, history: RequestHistory, term: str, today: date | None = None, *, whole_term: bool = False
     ) -> None:
         self._query = PlacementQuery(history, term)
         self.term = term
         self.calendar = self._query.calendar
         self.catalog = history.terms[term].catalog
         self.reader = ListReader.for_term(history, None, term, list_name=None)
-        self._first_day = first_day
         self._state = RecordedState(history, term)
         today = today or viewed_day(history)
+        is_closed = history.terms[term].closed_seq is not None  # it has no coming meetings
+        self.first_day = None if whole_term or is_closed else today
         # An import tells exams from classes by their coming meetings, so it must be one from before the term's end.
         if self.calendar is not None and today > self.calendar.last:
             today = min(history.moment(self._state.last_change_seq).day, self.calendar.last)
@@ -139,7 +142,7 @@ class TermRequests:
             return None
         section = self._query.section(match.booking.number)
         if times is None:
-            return section and section.from_day(self._first_day)
+            return section
         section = section or self._released_sections[match.booking.number]
         placements = []
         for room, when in section.placements:

@@ -11,6 +11,7 @@ from ops.lists.request_import import RequestImport
 from ops.lists.request_rows import REQUEST_COLUMNS, SECTIONS
 from ops.lists.tables.columns import format_columns_option
 from ops.lists.tables.result_columns import ROOM_SEPARATOR, FileCopy, with_result_columns
+from ops.services.imports.line_meetings import LineMeetings, select_line_meetings
 from ops.services.imports.list_reader import ReadOptions
 from ops.services.imports.list_readings import ListReadings
 from ops.services.imports.row_matching import BookedRow, TermRequests
@@ -19,9 +20,10 @@ from ops.text.formatting import printable_text
 from ops.text.meeting_times import hours_in_words
 from ops.text.output_formats import escape_csv_field
 from ops.text.translations import Translations
-from projections.rooms.domain.dated_times import DatedTimes
+from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement
 from projections.rooms.domain.headcount import seats_in
 from projections.rooms.domain.meeting_times import has_weeks_per_meeting, meetings
+from projections.rooms.domain.periods import Times
 from projections.rooms.domain.placements import times_by_overlap_count
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.term_calendar import InvalidDates
@@ -129,11 +131,16 @@ def _row_rooms_and_note(match: BookedRow, requests: TermRequests, translate: Tra
     if (section := requests.section_of(match)) is None:
         result = booking.reported_state if match.borrowed_times is None else RELEASED
         return "", translate(f"copy.results.{result}")
-    rooms_at_once = len(times_by_overlap_count(placement.when.times for placement in section.placements))
-    rooms = _usual_rooms(section, max(sum(booking.listed_room_counts), rooms_at_once))
+    first_day = requests.first_day if match.borrowed_times is None else None
+    line = select_line_meetings(section, Times.of(requirements.times), match.line_times, first_day)
+    if not line.times:
+        return "", translate("copy.cancelled" if line.is_cancelled else "copy.no_meetings")
+    section = line.section
+    rooms_at_once = len(times_by_overlap_count(placement.when.times & line.times for placement in section.placements))
+    rooms = _usual_rooms(line, max(sum(booking.listed_room_counts), rooms_at_once))
     notes = list(_describe_room_exceptions(section, rooms, translate))
     has_other_weeks = requirements.weeks and section.fit.weeks and requirements.weeks != section.fit.weeks
-    if requirements.hours != section.fit.hours or has_other_weeks:
+    if requirements.hours != section.fit.hours or has_other_weeks or line.is_rescheduled:
         dated_times = section.meeting_times
         times = (
             meetings_in_words(dated_times, translate)
@@ -155,9 +162,12 @@ def _row_rooms_and_note(match: BookedRow, requests: TermRequests, translate: Tra
     return ROOM_SEPARATOR.join(rooms), "; ".join(dict.fromkeys(notes))
 
 
-def _usual_rooms(section: PlacedSection, count: int) -> Sequence[str]:
-    """Return the `count` rooms in which a section meets most often, in catalog order."""
-    placements = section.placements
+def _usual_rooms(line: LineMeetings, count: int) -> Sequence[str]:
+    """Return the `count` rooms that have most of a line's meetings, in catalog order."""
+    placements = []
+    for room, when in line.section.placements:
+        if when.times.overlaps(line.times):
+            placements.append(RoomPlacement(room, when._replace(stored=when.stored & line.times)))
     if len(placements) > count:
         usual_rooms = sorted(placements, key=lambda placement: -_meeting_count(placement.when))[:count]
         placements = [placement for placement in placements if placement in usual_rooms]

@@ -113,7 +113,7 @@ def print_file_with_rooms(
         duration=into.duration,
         week_numbers=into.week_numbers,
     )
-    requests = TermRequests(history, term, allocation_filter.first_day_to_show(history, at), viewed_day(history, at))
+    requests = TermRequests(history, term, viewed_day(history, at), whole_term=allocation_filter.whole_term)
     try:
         with into.path.open("rb") as file:
             data = read_content(file)
