@@ -94,7 +94,7 @@ def test_import_has_one_row_under_terms_and_one_line_in_the_log(browse, term, ch
     assert "Undo of an import" in newest and "Import for term" in previous
     assert file_hash not in newest
     page.click("Terms")
-    assert "Undo requested" in page.find(".imports", f"term {term}").text()
+    assert "Undone" in page.find(".imports", f"term {term}").text()
 
 
 def test_double_booked_sections_are_combined_only_on_request(browse, term, check_look):

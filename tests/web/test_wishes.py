@@ -148,7 +148,7 @@ def test_preview_shows_parsed_sections_and_a_changed_row_amends_its_request(site
         assert user.get(address).status == status
         assert ("secciones.csv" in user.response.text) == (status == 200)
     terms = browse("/periodos")
-    download = terms.click(terms.find(".imports tr", "secciones.csv").link("Descargar"))
+    download = terms.click(terms.find_all(".imports tr", "secciones.csv")[0].link("Descargar"))
     assert (download.filename, download.text.splitlines()) == ("secciones (con aulas).csv", lines)
 
     page.click("Cálculo I 02")

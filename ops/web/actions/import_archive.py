@@ -1,17 +1,18 @@
 """Store each term's latest import files in `web/lists/`, so that users can download them with their rooms.
 
 A stored file is one line of JSON that describes it, followed by the uploaded bytes. The description ends with the
-encoding, unless the file is Unicode or a workbook. The file `KEY.import` beside it holds the id of its latest import,
-which is not known until sending has begun.
+encoding, unless the file is Unicode or a workbook. The file `KEY.import` beside it holds the id of its import, which is
+not known until sending has begun. No file replaces another, because its import may be undone.
 """
 
 import json
 import re
+import secrets
 import threading
-from collections.abc import Collection, Sequence
+from collections import Counter
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from datetime import date
-from hashlib import sha256
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -22,6 +23,8 @@ from ops.services.imports.list_reader import ReadOptions
 
 FILES_PER_TERM_MAX: Final = 20
 FILES_MAX: Final = 60
+VERSIONS_MAX: Final = 10
+"""The versions of a file count as one toward the other limits, so that a list that is sent often evicts no other."""
 
 _KEY: Final = re.compile(r"[0-9a-f]{32}")
 _writing = threading.Lock()
@@ -53,12 +56,9 @@ class FileStore:
         self._folder = web_directory(directory) / "lists"
 
     def save(self, term: str, name: str, faculty_ids: Collection[int], file: ImportFile) -> str:
-        """Store a file, delete the oldest ones beyond the limits and return its key. Raise OSError.
-
-        It replaces the file of the same term, name, faculties and sheets.
-        """
+        """Store a file, delete the oldest ones beyond the limits and return its key. Raise OSError."""
         identity = [term, name, sorted(faculty_ids)]
-        key = sha256(json.dumps([*identity, file.options.sheets]).encode()).hexdigest()[:32]
+        key = secrets.token_hex(16)
         stored_options = file.options._asdict()
         del stored_options["week_numbers"]  # the log keeps it with the list's answers
         if file.options.duration is None:  # so that earlier releases can read the description
@@ -72,10 +72,7 @@ class FileStore:
             partial = self._folder / "upload.part"
             partial.write_bytes(description + b"\n" + file.data)
             partial.replace(self._folder / key)
-            other_files = [stored_file for stored_file in self.list_files() if stored_file.key != key]
-            surplus = [stored_file for stored_file in other_files if stored_file.term == term][FILES_PER_TERM_MAX - 1 :]
-            surplus += [stored_file for stored_file in other_files if stored_file not in surplus][FILES_MAX - 1 :]
-            for stored_file in surplus:
+            for stored_file in self._surplus_files(key):
                 (self._folder / stored_file.key).unlink(missing_ok=True)
                 self._import_id_path(stored_file.key).unlink(missing_ok=True)
         return key
@@ -87,12 +84,31 @@ class FileStore:
 
     def list_files(self) -> list[StoredFile]:
         """Return the readable files, newest first."""
-        entries = (self._read_stored_file(path.name, with_data=False) for path in self._folder.glob("*"))
-        return sorted((entry[0] for entry in entries if entry), key=lambda file: -file.stored_us)
+        return [stored_file for stored_file, _ in self._read_descriptions()]
 
     def load(self, key: str) -> tuple[StoredFile, ImportFile] | None:
         """Return a stored file, or None if it is missing or damaged."""
         return self._read_stored_file(key, with_data=True)
+
+    def _read_descriptions(self) -> list[tuple[StoredFile, ImportFile]]:
+        entries = (self._read_stored_file(path.name, with_data=False) for path in self._folder.glob("*"))
+        return sorted(filter(None, entries), key=lambda entry: -entry[0].stored_us)
+
+    def _surplus_files(self, new_key: str) -> Iterator[StoredFile]:
+        """Yield the oldest files beyond the limits. Versions have the same term, name, faculties and sheets."""
+        versions: dict[tuple[object, ...], list[StoredFile]] = {}
+        # The new file comes first even if the clock was set back.
+        for stored_file, file in sorted(self._read_descriptions(), key=lambda entry: entry[0].key != new_key):
+            identity = stored_file.term, stored_file.name, tuple(stored_file.faculty_ids), tuple(file.options.sheets)
+            versions.setdefault(identity, []).append(stored_file)
+        counts_by_term = Counter[str]()
+        for files in versions.values():
+            term = files[0].term
+            if counts_by_term[term] < FILES_PER_TERM_MAX and counts_by_term.total() < FILES_MAX:
+                counts_by_term[term] += 1
+                yield from files[VERSIONS_MAX:]
+            else:
+                yield from files
 
     def _import_id_path(self, key: str) -> Path:
         return self._folder / f"{key}.import"

@@ -180,21 +180,15 @@ class ImportJob(ListImport):
         await self.wait_for_preview(PLANNING_PATIENCE_S if self.parsed_file.has_hours else PREVIEW_WAIT_S)
 
     @property
-    def matches_bookings(self) -> bool:
-        """Whether the file has nothing to send, and may replace the stored one without a confirmation."""
-        if self.preview is None or self.preview.rows_to_send:
-            return False
-        # A wrong encoding garbles names, which then conflict with their bookings.
-        has_stated_encoding = self.file is not None and self.file.encoding is not None
-        return not (has_stated_encoding and any(row.is_refused for row in self.preview.rows))
+    def faculty_ids(self) -> set[int]:
+        return {request.faculty_id for request in self.requests}
 
     async def store_file(self, store: FileStore) -> None:
-        """Store the uploaded file for download. A failure does not stop the import."""
+        """Store the file of a confirmed import for download. A failure does not stop the import."""
         file, self.file = self.file, None
         if file is not None:
-            faculty_ids = {request.faculty_id for request in self.requests}
             try:
-                self.stored_key = await run_in_threadpool(store.save, self.term, self.name, faculty_ids, file)
+                self.stored_key = await run_in_threadpool(store.save, self.term, self.name, self.faculty_ids, file)
             except OSError as error:
                 self.store_error = error.strerror or str(error)
 

@@ -121,7 +121,7 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
             *room_edit.build_routes(config, follower.history, room_lists),
             *removed_rooms.build_routes(config, follower.history),
             *new_term.build_routes(config, follower.history, commands),
-            *file_downloads.build_routes(config, follower, FileStore(directory)),
+            *file_downloads.build_routes(config, follower, FileStore(directory), uploads),
             *example_files.build_routes(config),
             *log.build_routes(follower, map_builder, verifier),
             *access.build_routes(config, follower.history),

@@ -3,7 +3,9 @@
 from dataclasses import dataclass
 
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.import_changes import Obstacle, import_changes
 from projections.rooms.queries.import_summaries import ImportSummary, LoggedImport, summarize_import
+from projections.rooms.queries.undo import UndoRefused
 
 
 @dataclass(slots=True)
@@ -16,6 +18,7 @@ class IndexedImport:
     last_seq: int
     undone_seq: int = 0
     cached_summary: ImportSummary | None = None
+    cached_is_fully_undone: bool | None = None
 
 
 class ImportIndex:
@@ -48,6 +51,18 @@ class ImportIndex:
             indexed.cached_summary = summary
         return summary
 
+    def is_fully_undone(self, indexed: IndexedImport) -> bool:
+        """Return whether an undo has reversed every change of an import, except for the meetings that had ended."""
+        if not indexed.undone_seq:
+            return False
+        if indexed.cached_is_fully_undone is None:
+            try:
+                changes = import_changes(self._history, indexed.id, self._history.moment(indexed.undone_seq)).changes
+            except UndoRefused:  # the term is closed, so none of its bookings is left
+                changes = []
+            indexed.cached_is_fully_undone = all(change.obstacle == Obstacle.MEETINGS_ENDED for change in changes)
+        return indexed.cached_is_fully_undone
+
     def _add_event(self, seq: int) -> None:
         attribution = self._history.attribution(seq)
         if attribution is None:
@@ -60,3 +75,4 @@ class ImportIndex:
             self._imports[import_id] = IndexedImport(import_id, steps[0].after.term.name, first_seq=seq, last_seq=seq)
         elif undone := self._imports.get(attribution.undone_import_id):
             undone.undone_seq = seq
+            undone.cached_is_fully_undone = None

@@ -37,6 +37,11 @@ def list_imports(history: RequestHistory) -> list[LoggedImport]:
     return list(reversed(imports.values()))
 
 
+def was_undone(history: RequestHistory, import_id: str | None) -> bool:
+    """Return whether an undo of an import has begun."""
+    return bool(import_id) and any(each.undone_import_id == import_id for _, each in history.attributed_events())
+
+
 def find_import_start(history: RequestHistory, logged: LoggedImport) -> int | None:
     """Return the `ImportStarted` event that precedes an import's first change."""
     for seq in history.event_seqs(logged.seqs[0], types=["ImportStarted"]):

@@ -23,7 +23,13 @@ class ImportRow(NamedTuple):
     person: str = ""
     undo_id: str = ""
     undone_us: int = 0
+    is_fully_undone: bool = False
     is_room_batch: bool = False
+
+    @property
+    def has_download(self) -> bool:
+        """An undone import's file is probably wrong, so the list's newest download is that of the import before it."""
+        return self.file is not None and not self.undone_us
 
 
 def import_result_in_words(summary: ImportSummary, translate: Translations) -> str:
@@ -50,9 +56,11 @@ def import_rows_by_term(
             continue
         summary = index.summary(logged)
         first_seq = logged.first_seq
+        # An import that was continued after another upload has several files.
         file = next((file for file in unlisted_files if file.import_id == logged.id), None)
         if file is not None:
-            unlisted_files.remove(file)
+            unlisted_files = [other for other in unlisted_files if other.import_id != logged.id]
+        is_fully_undone = index.is_fully_undone(logged)
         is_open = history.terms[summary.term].closed_seq is None
         may_undo = all(principal_for_faculty(person, faculty_id) for faculty_id in summary.faculty_ids)
         row = ImportRow(
@@ -60,8 +68,9 @@ def import_rows_by_term(
             file=file,
             result=import_result_in_words(summary, translate),
             person=person_in_words(history, first_seq, translate),
-            undo_id=logged.id if is_open and may_undo else "",
+            undo_id=logged.id if is_open and may_undo and not is_fully_undone else "",
             undone_us=history.ts_us(logged.undone_seq) if logged.undone_seq else 0,
+            is_fully_undone=is_fully_undone,
             is_room_batch=is_room_batch(logged.id),
         )
         term_rows.append(row)

@@ -1,4 +1,4 @@
-"""/periodos/archivos/KEY: download an imported file with each row's current room."""
+"""/periodos/archivos/KEY: download a stored file, or that of a preview, with each row's current room."""
 
 from collections.abc import Sequence
 from pathlib import PurePath
@@ -16,7 +16,9 @@ from ops.services.imports.row_matching import TermRequests
 from ops.services.imports.write_back import copy_file_with_rooms
 from ops.text.diagnostics import diagnostics_in_words
 from ops.web.actions.commands import operator_principal
-from ops.web.actions.import_archive import FileStore, StoredFile
+from ops.web.actions.import_archive import FileStore, ImportFile, StoredFile
+from ops.web.actions.imports import ImportJob
+from ops.web.actions.uploads import Uploads
 from ops.web.authentication import SignedInUser
 from ops.web.live.log_follower import LogFollower
 from ops.web.routes import Access, PageRoute
@@ -38,13 +40,22 @@ async def downloadable_files(request: Request, store: FileStore) -> list[StoredF
     return [file for file in await run_in_threadpool(store.list_files) if may_download(current_user(request), file)]
 
 
-def build_routes(config: ClusterConfig, follower: LogFollower, store: FileStore) -> Sequence[PageRoute]:
+def build_routes(
+    config: ClusterConfig, follower: LogFollower, store: FileStore, uploads: Uploads[ImportJob]
+) -> Sequence[PageRoute]:
     """Return the route of the download."""
+
+    def load_file(key: str) -> tuple[StoredFile, ImportFile] | None:
+        if (job := uploads.get(key)) is None:
+            return store.load(key)
+        if job.file is None:  # it has been confirmed since the page was shown
+            return store.load(job.stored_key or "")
+        return StoredFile(key, job.term, job.name, sorted(job.faculty_ids), stored_us=0), job.file
 
     @run_download_in_worker
     def download_file_with_rooms(request: Request) -> Response:
         translate = translations_for(request)
-        loaded = store.load(request.path_params["key"])
+        loaded = load_file(request.path_params["key"])
         if loaded is None:
             raise HTTPException(404, translate("copy.gone"))
         stored, file = loaded

@@ -63,6 +63,7 @@ from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.periods import Times, union
 from projections.rooms.planning.import_options import ImportOptions
+from projections.rooms.queries.import_summaries import was_undone
 from projections.rooms.queries.overview import nearest_day
 from projections.rooms.queries.term_order import upcoming_terms
 from projections.rooms.queries.years import is_year
@@ -293,13 +294,10 @@ class _ImportPages:
 
     async def show_preview(self, request: Request) -> Response:
         job = self._uploads.get(request.path_params["key"])
-        person = current_user(request)
         if job is None:
             raise HTTPException(404, translations_for(request)("lists.gone"))
         if not job.parsed_file.has_hours:
             await job.wait_for_preview()
-        if job.matches_bookings and not _forbidden_faculties(job, self._config, person):
-            await job.store_file(FileStore(self._directory))  # nothing is left to send, but the user may want the rooms
         if job.planning_progress is not None or job.is_sending:
             return self._render_import(request, job)
         return await get_site_context(request).page_workers.render_in_worker(partial(self._render_import, request, job))
@@ -331,6 +329,7 @@ class _ImportPages:
             no_keys=", ".join(_forbidden_faculties(job, self._config, person)),
             **view.values(),
             week_numbers=week_numbers,
+            is_undone=job.submission is not None and was_undone(history, job.submission.import_id),
             schedule_url=self._schedule_url(job),
             publishing_url=publishing_url(history, job.term),
             outside_dates=describe_outside_dates(history, self._config, job, actor_of(person), translate),

@@ -336,13 +336,23 @@ def test_import_archive_keeps_only_the_newest_files(tmp_path, monkeypatch):
     store, options = FileStore(tmp_path), ReadOptions(1, "program,hours", ["Fall"], FALL.first, True)
     for term, name in ("1a", "2a", "2b", "2c", "2c"):
         key = store.save(term, name, {1}, ImportFile(b"a\nb", options))
-    assert len(store.list_files()) == 3
+    assert len(store.list_files()) == 4  # the two versions of c count as one
     assert [file.term for file in store.list_files()].count("1") == 1
     assert store.load(key)[1] == (b"a\nb", options, None)
     store.save("3", "a", {1}, ImportFile(b"", options))
-    assert len(store.list_files()) == 3
+    assert sorted(file.term + file.name for file in store.list_files()) == ["2b", "2c", "2c", "3a"]
     (tmp_path / "web" / "lists" / key).write_bytes(b"damaged")
     assert store.load(key) is None
+
+
+def test_many_versions_of_a_file_evict_only_each_other(tmp_path, monkeypatch):
+    monkeypatch.setattr(import_archive, "FILES_PER_TERM_MAX", 2)
+    monkeypatch.setattr(import_archive, "VERSIONS_MAX", 2)
+    store = FileStore(tmp_path)
+    for name in ("exams", "courses", "courses", "courses"):
+        key = store.save("1", name, {1}, ImportFile(b"a", ReadOptions()))
+    assert sorted(file.name for file in store.list_files()) == ["courses", "courses", "exams"]
+    assert store.load(key) is not None
 
 
 def test_row_without_a_room_does_not_get_that_of_another_list_or_of_a_booking_made_by_hand():
