@@ -2,7 +2,6 @@
 
 import pytest
 
-from ops.web.actions.import_archive import FileStore
 from tests.web.client import Upload
 from tests.web.uploads import open_term
 
@@ -58,6 +57,5 @@ def test_preview_in_a_wrong_encoding_leaves_the_stored_file_of_the_import(site, 
     imported = preview("Windows-1252")
     imported.click("Reservar aula para un grupo")
     assert "conflicto" in preview("Windows-1251").text("main")
-    key = imported.find("a[href*='/periodos/archivos/']")["href"].rpartition("/")[2]
-    _, stored_file = FileStore(site.cluster.directory).load(key)
-    assert stored_file.encoding == "windows-1252"
+    copy = imported.click(imported.find("a[href*='/periodos/archivos/']")).content
+    assert copy.decode("cp1252").splitlines()[1].endswith("Núñez;W-1;")

@@ -81,10 +81,8 @@ def test_closed_term_shows_the_rooms_of_its_parts(office):
     ]
 
 
-def test_moved_weekday_is_named_in_the_note(office):
+def test_moved_weekday_is_shown_in_its_own_line(office):
     rows = ranged("Art", "Mo 8-10") + ranged("Art", "We 8-10") + ranged("Art", "Fr 8-10")
     office.send(rows)
     office.run("room", "move", "Small", "Large", "--reason", "noise", "--during", "We 8-10")
-    [(room, note)] = set(results(HEADER + rows))
-    assert room == "Small"
-    assert note.startswith("Wed") and note.endswith(": Large")
+    assert list(results(HEADER + rows)) == [("Small", ""), ("Large", ""), ("Small", "")]
