@@ -1,7 +1,7 @@
 """Look up what an import needs from a term's history, to read its file and to compare it with earlier imports."""
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from itertools import chain, starmap
 from typing import Final
 
@@ -26,6 +26,7 @@ from ops.services.imports.unseated_meetings import read_unseated_meetings
 from ops.services.outside_accounts import university_domains
 from ops.text.reasons import HOURS_CHANGED, IMPORT_UNDONE, ROW_CHANGED, ROW_MISSING
 from projections.rooms.commands import Reserve
+from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import Times
@@ -225,7 +226,7 @@ def _origin_of_unbooked_row(history: RequestHistory, denial: Booking, section: t
         # With the row's first values, the changes of later imports would count as changes made by hand.
         latest = booking.origin or own
         origin = latest._replace(replaces=own.replaces, room_counts=own.room_counts or booking.listed_room_counts)
-        origin = origin._replace(question=(), is_unfinished=False)
+        origin = origin._replace(question=(), is_unfinished=False, awaits_rooms=False)
         attempts.add(booking.answered_seq)
     return origin and origin._replace(replaces=tuple(sorted(attempts.union(origin.replaces))))
 
@@ -280,10 +281,21 @@ def read_import_history(history: RequestHistory, term: str) -> ImportHistory:
         void_answers={booking.answered_seq for booking in revised if is_answer_void(booking)},
         edited={booking.answered_seq for booking in revised if is_edited_replacement(booking)},
         last_states=last_states,
+        replaced_states=_read_replaced_states(history, term, moved),
         released_meetings=unseated.released,
         requested_rooms=read_requested_rooms(history, term),
         reassigned={booking.answered_seq: reassigned_dates(booking) for booking in revised},
     )
+
+
+def _read_replaced_states(history: RequestHistory, term: str, moved: Collection[int]) -> dict[int, list[BookingState]]:
+    """Return the last states of the released predecessors of each booking that awaits their chosen rooms."""
+    states = {}
+    for booking in history.bookings(term, (CONFIRMED,)) if moved else ():
+        if booking.answered_seq in moved and (origin := booking.origin) and origin.awaits_rooms:
+            released = [each for each in booking.replaced_bookings if each.state == RELEASED]
+            states[booking.answered_seq] = [state_in_current_term(each.at(each.ended_seq - 1)) for each in released]
+    return states
 
 
 def _cancelled_dates(booking: Booking) -> set[Occurrence]:

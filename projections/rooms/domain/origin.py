@@ -55,6 +55,7 @@ class Origin(NamedTuple):
     - `rooms_kept`: whether the list's rooms were kept; empty in logs from before format level 6
     - `question`: the stored form of a `Question`, if an import could not apply the row
     - `is_unfinished`: the row has returned to its list, and its new booking does not have all the old one's edits yet
+    - `awaits_rooms`: it is still to get the rooms that were chosen for its predecessors, which their release frees
     """
 
     times: Requirements
@@ -75,6 +76,7 @@ class Origin(NamedTuple):
     rooms_kept: str = ""
     question: NamedTexts = ()
     is_unfinished: bool = False
+    awaits_rooms: bool = False
 
     @property
     def has_kept_rooms(self) -> bool:
@@ -119,6 +121,7 @@ class Origin(NamedTuple):
             "sources": " ".join(self.sources),
             "rooms_kept": self.rooms_kept,
             "unfinished": "yes" if self.is_unfinished else "",
+            "awaits_rooms": "yes" if self.awaits_rooms else "",
             **dict(self.question),
         }
         details = ((_DETAIL + name, text) for name, text in self.details)
@@ -159,6 +162,7 @@ class Origin(NamedTuple):
                 get("rooms_kept", ""),
                 question_texts(origin) if QUESTION in texts else (),
                 "unfinished" in texts,
+                "awaits_rooms" in texts,
             )
         except KeyError, ValueError:
             return None

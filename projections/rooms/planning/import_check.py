@@ -199,7 +199,9 @@ class ImportCheck:
         for stored in term_bookings(self._state, term, outcomes, requests, history, since):
             cancelled = history.cancelled_dates.get(stored.outcome.seq, ())
             booking = _BookedMeetings(stored, term.calendar, first_day, cancelled, chosen_rooms={})
-            if stored.is_moved_by_hand and (sources := history.room_sources.get(stored.outcome.seq)):
+            # Until a replacement has got its predecessors' rooms, it may be in a chosen one by chance.
+            has_chosen_rooms = stored.is_moved_by_hand and not stored.origin.awaits_rooms
+            if has_chosen_rooms and (sources := history.room_sources.get(stored.outcome.seq)):
                 booking.record_chosen_rooms(term, sources.by_hand)
             bookings.append(booking)
         return bookings

@@ -62,6 +62,7 @@ class ImportHistory(NamedTuple):
     - `reassigned`: the moved and dated meetings that were given other instructors by hand
     - `void_answers`: they were edited after someone had answered that the list's values are to be used
     - `edited`: they replace other bookings, and someone has changed them since their import
+    - `replaced_states`: for the bookings that await their predecessors' chosen rooms, how the released ones were before
     - `released_meetings`: the meetings whose room a person has released. An import leaves them without one
     - `requested_rooms`: the positions of the rooms that a person asked for by name when booking
     - `last_states`: how the bookings that an import released as missing were before, unless they cannot have had edits
@@ -81,6 +82,7 @@ class ImportHistory(NamedTuple):
     void_answers: Collection[int] = frozenset()
     edited: Collection[int] = frozenset()
     last_states: Mapping[int, BookingState] = frozendict()
+    replaced_states: Mapping[int, Sequence[BookingState]] = frozendict()
     released_meetings: MeetingsByBooking = frozendict()
     requested_rooms: Mapping[int, Collection[int]] = frozendict()
     reassigned: Mapping[int, Collection[Occurrence]] = frozendict()

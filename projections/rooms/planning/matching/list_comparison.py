@@ -72,6 +72,7 @@ class ListComparison:
     - `meeting_instructors`: the instructors that rows give to moved meetings
     - `meeting_edits`: by index, the edits by hand of the bookings that get new dates
     - `unseated`: by index, the meetings of the rows' bookings that may be waiting for a room, or a larger one
+    - `interrupted_replacements`: the indexes of the rows whose bookings still await their predecessors' chosen rooms
     - `answers`: the answers that apply
     - `merges`, `listed_enrollments`: as in `RowComparer` and `BookingUpdates`
     - `list_rows`: the rows with meeting times, by index
@@ -115,6 +116,7 @@ class ListComparison:
         self.meeting_instructors: list[MeetingInstructors] = []
         self.meeting_edits: dict[int, MeetingEdits] = {}
         self.unseated: dict[int, Times] = {}
+        self.interrupted_replacements: list[int] = []
         self.questioned: list[tuple[int, str]] = []
         self.unfinished: list[TermBooking] = []
         self._compare(requests)
@@ -435,7 +437,7 @@ class ListComparison:
             self.exchanges = finder.find(rows)
 
     def _add_optional_changes(self, row: ListRow, comparison: RowComparison) -> None:
-        """Add a row to `unseated`, `awaiting_rooms` or `origin_updates`, if it belongs there."""
+        """Note the changes that a row's booking may need although the row is unchanged."""
         booking = comparison.booking
         room = row.origin.room
         if booking is None or comparison.same_as is not None:
@@ -446,6 +448,8 @@ class ListComparison:
             return
         if not comparison.conflict and (times := self._context.history.unseated.get(booking.request.key)):
             self.unseated[row.index] = times
+        if not comparison.conflict and booking.origin.awaits_rooms:
+            self.interrupted_replacements.append(row.index)
         # A sender who has only programs' keys can still send an unchanged list.
         if comparison.room_amendment or not self._context.is_operator:
             return

@@ -41,6 +41,7 @@ def stop_sections(
         bookings = row.former or stop.bookings
         rows[index] = RowComparison(request, former=bookings, changes=row.changes, conflict=Conflict.FAILED_CHECK)
         comparison.awaiting_rooms.pop(index, None)
+        comparison.unseated.pop(index, None)
         comparison.origin_updates.pop(index, None)
         comparison.settled_denials.pop(index, None)
         comparison.meeting_edits.pop(index, None)
@@ -48,6 +49,7 @@ def stop_sections(
     comparison.rows = rows[: len(requests)]
     comparison.remainders = rows[len(requests) :]
     comparison.meeting_instructors = [each for each in comparison.meeting_instructors if each.row.index not in stops]
+    comparison.interrupted_replacements = [index for index in comparison.interrupted_replacements if index not in stops]
     comparison.exchanges = [each for each in comparison.exchanges if stops.keys().isdisjoint(each.indexes)]
 
     sections = {section for index in stops for section in _sections_of(rows[index].request)}

@@ -1,7 +1,7 @@
 """Dry-run the changed rows of an import: amend, move or replace their bookings."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from projections.rooms.commands import (
@@ -13,14 +13,16 @@ from projections.rooms.commands import (
     Result,
 )
 from projections.rooms.domain.date_scope import date_scope
+from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
+from projections.rooms.domain.requirements import NamedTexts
 from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.planning.matching.comparison_results import Conflict
 from projections.rooms.planning.matching.list_comparison import ListComparison
 from projections.rooms.planning.matching.row_changes import FACULTY, ROOM, ROOMS, TIMES, FieldChange
 from projections.rooms.planning.preview_results import PreviewRow, ReplacementStep, RowsByIndex
-from projections.rooms.planning.term_bookings import ImportHistory
+from projections.rooms.planning.term_bookings import ImportHistory, RoomSources
 from projections.rooms.planning.trial.amendment_batches import RowAmendment, amend_in_batches
 from projections.rooms.planning.trial.dry_run import NO_CORRECTION, DryRun
 from projections.rooms.planning.trial.former_rooms import restore_rooms
@@ -112,6 +114,9 @@ class BookingChanges:
         self._resumed: dict[tuple[int, str], int] = {}
         for index, times in comparison.unseated.items():
             self._unseated[self._resume(index)] = times
+        self._chosen_rooms = {index: each.chosen_rooms for index, each in self._inherited.items() if each.chosen_rooms}
+        self._replaced_states: dict[int, Sequence[BookingState]] = {}
+        self._interrupted = comparison.interrupted_replacements
 
     def _resume(self, index: int) -> tuple[int, str]:
         """Prepare to change the rooms of a booking whose row may be unchanged, and return the booking's key."""
@@ -126,6 +131,9 @@ class BookingChanges:
     def apply(self, books_around_dates: bool = False) -> AppliedChanges:
         """Amend, replace, move and seat bookings until nothing more finds a room. See `ListContext` for the options."""
         self._books_around_dates = books_around_dates
+        marked = self._mark_replacements()
+        for index in self._interrupted:
+            self._resume_replacement(index)
         self._change_bookings()
         # Seating a class frees its small room for others.
         while self._seat_classes():
@@ -133,6 +141,7 @@ class BookingChanges:
         self._record_cancelled_dates()
         self._reassign_moved_meetings()
         self._finish_returning_rows()
+        self._remove_marks([*marked, *self._interrupted])
         self._mark_unfinished_rows()
         self._refuse_failed_handovers()
         for index, key in self._settled_denials.items():
@@ -142,6 +151,57 @@ class BookingChanges:
             self._rows |= rows_with_effects(self._dry_run, self._rows, self._before, self._first_day)
         awaited_rooms = {move.request.key: move.room for move in self._moves.values() if not move.amendment.origin}
         return AppliedChanges(self._rows, self._steps, awaited_rooms)
+
+    def _mark_replacements(self) -> list[int]:
+        """Mark the requests that get chosen rooms only after a release, in case the import stops in between."""
+        marked = []
+        for index in self._chosen_rooms:
+            row = self._rows[index]
+            if row.replaced_allocations and row.original is None:
+                requirements = row.wish.requirements
+                requirements = requirements._replace(origin=_with_mark(requirements.origin, awaits_rooms=True))
+                self._rows[index] = row._replace(wish=row.wish._replace(fit=requirements))
+                marked.append(index)
+        return marked
+
+    def _resume_replacement(self, index: int) -> None:
+        """Give a marked booking the rooms that were chosen for its predecessors, unless it was moved by hand since."""
+        booking, history = self._comparisons[index].booking, self._history
+        assert booking is not None
+        predecessors = booking.origin.replaces
+        chosen = frozenset[int]().union(*(history.room_sources.get(seq, RoomSources()).by_hand for seq in predecessors))
+        if history.room_sources.get(booking.outcome.seq, RoomSources()).by_hand - chosen:
+            return
+        self._resume(index)
+        self._chosen_rooms[index] = frozenset(self._term.catalog.names(tuple(sorted(chosen))))
+        self._replaced_states[index] = history.replaced_states.get(booking.outcome.seq, ())
+        if not self._rows[index].replaced_allocations:  # otherwise `_replace` must release a predecessor first
+            self._place_resumed_booking(index)
+
+    def _place_resumed_booking(self, index: int) -> None:
+        self._displaced.append(index)
+        staying = self._return_to_former_rooms(index)
+        if self._comparisons[index].room_amendment is None:
+            self._moves.pop(index, None)
+            if self._follows_named_room(index):
+                self._await_named_room_beside(index, staying)
+
+    def _remove_marks(self, indexes: Iterable[int]) -> None:
+        amendments = {}
+        for index in indexes:
+            request = self._rows[index].wish
+            outcome = self._dry_run.outcome(request)
+            if (
+                outcome is not None
+                and (origin := _with_mark(outcome.fit.origin, awaits_rooms=False)) != outcome.fit.origin
+            ):
+                amendments[index] = RowAmendment(Amendment(*request.key, origin=origin), "", outcome.fit)
+        self._amend_origins(amendments)
+
+    def _amend_origins(self, amendments: Mapping[int, RowAmendment]) -> None:
+        for indexes in self._by_sender(amendments):
+            result = amend_in_batches([amendments[index] for index in indexes], self._try_amendments)
+            self._steps += [NO_CORRECTION._replace(amendments=tuple(each)) for each in result.batches]
 
     def _change_bookings(self) -> None:
         while self._amendments or self._exchanges or self._moves:
@@ -298,7 +358,10 @@ class BookingChanges:
                 result = self._dry_run.reserve(row.wish, None, self._term.name)
                 self._steps.append(ReplacementStep([row._replace(result=result)], ()))
             for index in sorted(indexes, key=lambda index: -rows[index].wish.requirements.seats):
-                self._place_new_booking(index)
+                if index in self._replaced_states:
+                    self._place_resumed_booking(index)
+                else:
+                    self._place_new_booking(index)
         return len(self._exchanges) < len(exchanges)
 
     def _place_new_booking(self, index: int) -> None:
@@ -313,13 +376,16 @@ class BookingChanges:
             staying = self._return_to_former_rooms(index)  # before a later replacement takes the room
             chosen_rooms = self._dry_run.booking(*row.wish.key).rooms_during(staying)
             self._unseated[row.wish.key] = ALWAYS - union(chosen_rooms.values())
-        if row.original is not None or not self._follows_named_room(index):
-            return
+        if row.original is None and self._follows_named_room(index):
+            self._await_named_room_beside(index, staying)
+
+    def _await_named_room_beside(self, index: int, staying: Times) -> None:
+        """Let a booking wait for its named room, except for the meetings that are `staying` in chosen rooms."""
         if not staying:
             self._await_named_room(index)
             return
-        room = usual_room_of(self._dry_run.booking(*row.wish.key), ALWAYS - staying)
-        if room and room not in self._inherited[index].chosen_rooms:
+        room = usual_room_of(self._dry_run.booking(*self._rows[index].wish.key), ALWAYS - staying)
+        if room and room not in self._chosen_rooms[index]:
             self._await_named_room(index, only_from=room)
 
     def _finish_returning_rows(self) -> None:
@@ -339,9 +405,7 @@ class BookingChanges:
                 request = row.wish._replace(fit=requirements._replace(origin=finished))
                 self._rows[index] = with_planned_room(row._replace(wish=request), None, self._term)
         self._exchanges = [each for each in self._exchanges if each.indexes[0] not in self._released]
-        for indexes in self._by_sender(amendments):
-            result = amend_in_batches([amendments[index] for index in indexes], self._try_amendments)
-            self._steps += [NO_CORRECTION._replace(amendments=tuple(each)) for each in result.batches]
+        self._amend_origins(amendments)
 
     def _try_amendments(self, amendments: Sequence[Amendment]) -> Result | None:
         return self._dry_run.correct(self._term.name, amendments=tuple(amendments))
@@ -364,11 +428,14 @@ class BookingChanges:
         row = self._rows[index]
         old_states = [self._before[each.transaction_id] for each in row.replaced_allocations]
         old_states += self._released.get(index, ())
-        chosen = self._inherited[index].chosen_rooms if index in self._inherited else frozenset()
+        old_states += self._replaced_states.get(index, ())
+        chosen = self._chosen_rooms.get(index, frozenset())
         corrections, staying = restore_rooms(
             self._dry_run, self._term, row, old_states, chosen, follows_named_room=self._follows_named_room(index)
         )
         self._steps += corrections
+        if corrections and index in self._replaced_states:
+            self._mark_moved(index)
         return staying
 
     def _change_rooms(self) -> None:
@@ -481,6 +548,12 @@ class BookingChanges:
                     rows[index] = rows[index]._replace(
                         is_amended=False, is_known=True, seq=comparison.booking.outcome.seq
                     )
+
+
+def _with_mark(stored_origin: NamedTexts, *, awaits_rooms: bool) -> NamedTexts:
+    origin = Origin.from_stored(stored_origin)
+    assert origin is not None
+    return origin._replace(awaits_rooms=awaits_rooms).to_stored()
 
 
 def _mark_refused(row: PreviewRow, refusal: Result) -> PreviewRow:

@@ -125,6 +125,15 @@ def test_transfer_keeps_a_rescheduled_meeting_that_would_find_no_second_room(off
     assert office.send(art(2, "Tu 8-10"), *options, header=FACULTIES) == ["changed", "unchanged"]
 
 
+def test_section_is_stopped_although_a_meeting_waits_for_a_room(office):
+    office.send(IN_SMALL, "--keep-rooms")
+    office.run("change", office.booking("Art", day(4)).transaction_id, "--on", day(4), "--seats", 28)
+    office.run(
+        "room", "close", "Small", "Medium", "Large", "--on", day(8), "--move", "--allow-unplaced", "--reason", "vote"
+    )
+    assert_stopped(office, with_week_four("Mo 8-10", "Medium"), "--keep-rooms")
+
+
 def test_date_keeps_its_enrollment_unless_the_list_replaces_it(office):
     office.send(IN_SMALL, "--keep-rooms")
     office.run("change", office.booking("Art", day(4)).transaction_id, "--on", day(4), "--seats", 28)

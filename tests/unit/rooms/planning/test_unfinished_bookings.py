@@ -12,6 +12,7 @@ from tests.unit.rooms.planning.edited_sections import (
     EDITS,
     LAW,
     NIGHTLY,
+    OTHER_EDITS,
     REGROUPINGS,
     edit_everything,
     row,
@@ -88,6 +89,32 @@ def test_division_keeps_its_edits_wherever_the_import_stops_and_one_undo_covers_
         assert (without_rooms(timetable(copy)), copy.status) == (without_rooms(expected), 0)
         copy.run("undo-import", "--yes")
         assert timetable(copy) == before
+
+
+@pytest.mark.parametrize("edit", [EDITS["room"], OTHER_EDITS["room_of_one_date"]], ids=["all_dates", "one_date"])
+@pytest.mark.parametrize("regrouping", REGROUPINGS)
+def test_replacement_gets_its_chosen_room_wherever_the_import_stops(office, regrouping, edit):
+    old_rows, new_rows = REGROUPINGS[regrouping]
+    send(office, old_rows)
+    edit(office)
+    expected = uninterrupted_result(office, new_rows)
+    assert any("Large" in meeting[3] for meeting in expected)
+    for copy in interrupted_copies(office, new_rows):
+        copy.campus.connect("2035-08-27 09:00")
+        send(copy, new_rows)
+        assert timetable(copy) == expected
+        assert not copy.booking("Art", day(1)).origin.awaits_rooms
+
+
+def test_move_by_hand_after_an_interruption_outlasts_the_chosen_room(office):
+    send(office, ART)
+    EDITS["room"](office)
+    for copy in interrupted_copies(office, DIVIDED):
+        if copy.rooms("Art", day(1)) == ["Small"]:
+            break
+    copy.run("room", "move", "Small", "Medium", "--when", "Mo 8-10", "--reason", "ramp")
+    send(copy, DIVIDED)
+    assert (copy.rooms("Art", day(1)), copy.rooms("Art", day(1, "We"))) == (["Medium"], ["Large"])
 
 
 def test_list_that_goes_back_withdraws_the_unfinished_booking(office):
