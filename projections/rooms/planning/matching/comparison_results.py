@@ -43,6 +43,8 @@ class Conflict(StrEnum):
     """The row names another instructor but no account, so the former instructor's account would keep the class."""
     FAILED_CHECK = "failed_check"
     """The section's rows would lose a meeting or an edit by hand; see `import_check`."""
+    RETURNING = "returning"
+    """A section returns to its list as a member of an existing class, and would lose its edits by hand."""
     UNFINISHED = "unfinished"
     """An interrupted import did not finish the row's new booking, which someone has edited since."""
 

@@ -122,6 +122,7 @@ class EditInheritance:
     ) -> tuple[ImportedRequest, InheritedEdits]:
         """Like `for_regrouped_row`, for bookings that an import has released. The request is marked as unfinished."""
         first = bookings[0]
+        replaced_denials = (Origin.from_stored(request.requirements.origin) or row.origin).replaces
         other_conflicts: list[FieldChange] = []
         other_fields: list[str] = []
         if len(bookings) == 1 and row.names == first.names and self.other_edited_fields(first):
@@ -130,7 +131,8 @@ class EditInheritance:
         request, edits = self.for_regrouped_row(row, request, bookings, list_wins=list_wins)
         origin = Origin.from_stored(request.requirements.origin)
         assert origin is not None
-        origin = origin._replace(replaces=tuple(booking.outcome.seq for booking in bookings), is_unfinished=True)
+        replaces = dict.fromkeys((*replaced_denials, *(booking.outcome.seq for booking in bookings)))
+        origin = origin._replace(replaces=tuple(replaces), is_unfinished=True)
         chosen = edits.chosen_rooms
         if all(booking.origin.room == row.origin.room for booking in bookings):
             # Whatever kept its meetings out of the named room, such as a closure, still does.

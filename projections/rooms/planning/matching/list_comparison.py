@@ -145,6 +145,7 @@ class ListComparison:
         answered_keys = {key for key, _ in self._options.answers}
         questioned = [each for each in bookings if each.origin.question or each.request.key in answered_keys]
         self.answers = RowAnswers(rows, [*bookings, *withdrawn], self._options, self._context.history)
+        released = released_bookings(self._state, self._term, self._outcomes, requests, self._context.history)
         unfinished = find_unfinished_bookings(bookings, self._outcomes)
         self._comparer = RowComparer(
             self._term,
@@ -156,12 +157,13 @@ class ListComparison:
             rows,
             unpaired,
             withdrawn,
+            released,
             self.answers,
             unfinished,
         )
         remainders = self._remove_missing_members(rows, bookings, len(requests))
         rows += remainders
-        compared = self._compare_timed_rows(rows, requests) | exported
+        compared = self._compare_timed_rows(rows, released) | exported
         rows += self._compare_untimed_rows(requests, unpaired, compared)
         self.settled_denials = self._comparer.settled_denials
         self.merges = self._comparer.merges
@@ -277,15 +279,12 @@ class ListComparison:
             self._pairing.pair_misread_exams()
         return rows, joined
 
-    def _compare_timed_rows(
-        self, rows: Sequence[ListRow], requests: Sequence[ImportedRequest]
-    ) -> dict[int, RowComparison]:
+    def _compare_timed_rows(self, rows: Sequence[ListRow], released: Sequence[TermBooking]) -> dict[int, RowComparison]:
         compared = {row.index: self._comparer.compare(row) for row in rows}
         calendar = self._term.calendar
         if calendar is None or self._options.since < str(calendar.first):
             return compared
         history = self._context.history
-        released = released_bookings(self._state, self._term, self._outcomes, requests, history)
         replacing = (each for each in compared.values() if not (each.booking or each.conflict))
         replaced = [booking for each in replacing for booking in each.former]
         sections = ReleasedSections(released, replaced, self._term, history, RowIds(rows, released))

@@ -6,7 +6,7 @@ from dataclasses import replace
 from itertools import chain
 
 from projections.rooms.domain.date_scope import date_scope
-from projections.rooms.domain.origin import MEANS_WEEKS, stated_times
+from projections.rooms.domain.origin import MEANS_WEEKS, Origin, stated_times
 from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.requested_dates import has_past_meeting, is_single_date
 from projections.rooms.domain.term_calendar import parse_date
@@ -24,6 +24,7 @@ from projections.rooms.planning.matching.list_row import ListRow, is_same_activi
 from projections.rooms.planning.matching.meeting_edits import listed_meetings, with_meetings
 from projections.rooms.planning.matching.raised_enrollments import EnrollmentMerge
 from projections.rooms.planning.matching.regrouping import is_part_of
+from projections.rooms.planning.matching.released_edits import ReleasedEdits
 from projections.rooms.planning.matching.returning_rows import ReleasedSections
 from projections.rooms.planning.matching.row_changes import (
     ACCOUNTS,
@@ -65,6 +66,7 @@ class RowComparer:
         rows: Sequence[ListRow],
         unpaired: Sequence[TermBooking],
         withdrawn: Collection[TermBooking],
+        released: Collection[TermBooking],
         answers: RowAnswers,
         unfinished: Collection[TermBooking],
     ) -> None:
@@ -79,6 +81,7 @@ class RowComparer:
         self._withdrawn_by_row = pairing.find_returning_rows(withdrawn) if withdrawn else {}
         predecessors = chain((row.former for row in rows), self._withdrawn_by_row.values())
         self.inheritance = EditInheritance(term, options.since, merger, context.history, predecessors)
+        self._released_edits = ReleasedEdits(self.inheritance, released, filter(pairing.is_from_this_list, withdrawn))
         self.updates = BookingUpdates(merger, self.inheritance)
         self._manual_bookings = defaultdict[Hashable, list[TermBooking]](list)
         self._other_list_bookings = defaultdict[Hashable, list[TermBooking]](list)
@@ -249,12 +252,31 @@ class RowComparer:
         earlier = self._withdrawn_by_row.get(row.index, ())
         for booking in earlier:
             self._keep_answered_fields(row, booking)
-        edited = [booking for booking in earlier if self.inheritance.was_released_with_edits(booking)]
-        if not (edited and self._context.is_operator and all(map(self.may_amend, edited))):
+        if not (edited := self._find_edits_to_inherit(earlier)):
             # If the row names no room, or one that is taken, the rest of the timetable should not change either.
             rooms = {room for booking in earlier if booking.origin.has_kept_rooms for room in booking.outcome.positions}
             is_clear = len(rooms) == 1 and (self._context.keeps_rooms or row.request.keeps_room)
             return RowComparison(request, former_room=self._term.catalog.ids[min(rooms)] if is_clear else "")
+        return self._inherit_edits(row, request, edited)
+
+    def _find_edits_to_inherit(self, requests: Sequence[TermBooking]) -> list[TermBooking]:
+        """Return the edited bookings behind a row's ended requests, if the sender may copy their edits."""
+        edited = self._released_edits.behind(requests)
+        return edited if self._context.is_operator and all(map(self.may_amend, edited)) else []
+
+    def _retry_returning_row(self, row: ListRow, denial: TermBooking, edited: Sequence[TermBooking]) -> RowComparison:
+        """Compare a row that found no room when it returned. Its edits are still those of its released bookings."""
+        comparison = self._inherit_edits(row, self._new_request(row, [denial]), edited)
+        # The denial keeps the old base of an edited field, so the row alone would differ from it every night.
+        origin = Origin.from_stored(comparison.request.requirements.origin)
+        assert origin is not None
+        merged_row = replace(row, origin=origin)
+        fields = [field for field in self._merger.changed_fields(merged_row, denial) if field != ROOM]
+        if not fields:
+            return comparison._replace(retries=denial)
+        return comparison._replace(changes=list(self._merger.describe(row, denial, fields)))
+
+    def _inherit_edits(self, row: ListRow, request: ImportedRequest, edited: Sequence[TermBooking]) -> RowComparison:
         list_wins = self.list_overrides_booking(row)
         request, edits = self.inheritance.for_returning_row(row, request, edited, list_wins=list_wins)
         conflicting = {change.field for change in edits.conflicts}
@@ -370,6 +392,10 @@ class RowComparer:
         is_dismissed = booking.outcome.seq in self._context.history.dismissed
         if is_dismissed and not fields:
             return RowComparison(row.request, booking)
+        keeps_dismissal = is_dismissed and not has_new_times
+        if booking.outcome.ending == DENIED and (edited := self._find_edits_to_inherit([booking])):
+            comparison = self._retry_returning_row(row, booking, edited)
+            return comparison._replace(retries=booking, changes=()) if keeps_dismissal else comparison
         if has_new_instructors and not fields and self._options.changes_bookings:
             # A denied request cannot be amended, and its class still has meetings. The new one has the remaining ones.
             first_day = date_scope(self._term.calendar, self._options.since).first
@@ -377,7 +403,7 @@ class RowComparer:
             return RowComparison(self._new_request(row, [booking]), changes=changes, first_day=first_day)
         if booking.is_interrupted:
             return RowComparison(self._new_request(row, [booking]), changes=changes)
-        if not fields or (is_dismissed and not has_new_times):
+        if not fields or keeps_dismissal:
             return RowComparison(self._new_request(row, [booking]), retries=booking)
         return RowComparison(self._new_request(row, [booking]), changes=changes)
 
@@ -431,6 +457,8 @@ class RowComparer:
                 return self.report_conflict(row, Conflict.MISREAD, active, changes)
             if released:
                 return self.report_conflict(row, Conflict.RELEASED, [*active, *released], changes)
+            if self._released_edits.are_lost_by(row):
+                return self.report_conflict(row, Conflict.RETURNING, active, changes)
         booked_names = {name for booking in active for name in booking.names}
         by_hand = [each for each in self._overlapping_manual_bookings(row) if booked_names.isdisjoint(each.names)]
         if by_hand:  # a section that joins the class would be booked twice

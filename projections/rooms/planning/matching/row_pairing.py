@@ -99,7 +99,8 @@ class RowPairing:
         latest = _latest_of_each_row([booking for booking in own if booking.outcome.fit.hours])
         rows = [replace(row) for row in self._pool.open_rows()]
         tests = self._is_unchanged, self._booking_matches_row, self._pool.may_change
-        pairing = RowPairing(rows, latest, self.is_from_this_list, *tests)
+        # A withdrawn request has no room that an absent part or member could lose.
+        pairing = RowPairing(rows, latest, self.is_from_this_list, *tests, is_complete=lambda _section: True)
         pairing.paired.update(self.paired)
         pairing.run()
         pairing._pair_despite_unstated_fields(latest)
@@ -142,9 +143,7 @@ class RowPairing:
                 continue  # a denied row may take the room of an equal section that has left
             if any(is_renamed(row, booking, has_stable_id=True) for row, booking in pairs):
                 tests = self._is_unchanged, self._booking_matches_row, self._pool.may_change
-                RowPairing(
-                    rows, bookings, self.is_from_this_list, *tests, self._is_complete, self._coming_meetings
-                ).run()
+                RowPairing(rows, bookings, self.is_from_this_list, *tests, self._is_complete).run()
                 self._pool.remove_paired(rows)
 
     def _mark_reused_crns(self) -> None:

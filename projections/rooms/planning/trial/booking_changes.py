@@ -34,6 +34,7 @@ from projections.rooms.planning.trial.replacements import (
     ReplacementTrial,
     correction_for_listed_enrollment,
     exact_correction,
+    with_edited_meetings,
 )
 from projections.rooms.planning.trial.row_effects import rows_with_effects
 from projections.rooms.planning.trial.seating import ClassSeating, meetings_to_seat
@@ -77,7 +78,12 @@ class BookingChanges:
         self._handovers = comparison.handovers
         self._meeting_edits = comparison.meeting_edits
         self._meeting_instructors = comparison.meeting_instructors
-        self._inherited = {index: row.inherited for index, row in enumerate(self._comparisons) if row.inherited}
+        # A denied row that is not tried again has its stored request as its original.
+        self._inherited = {
+            index: row.inherited
+            for index, row in enumerate(self._comparisons)
+            if row.inherited and not (row.retries and rows[index].original)
+        }
         self._listed_enrollments = dict(comparison.listed_enrollments)
         self._listed_enrollments |= {
             index: each.enrollment for index, each in self._inherited.items() if each.enrollment
@@ -402,6 +408,8 @@ class BookingChanges:
             if row.is_returning:
                 amendments[index] = RowAmendment(Amendment(*row.wish.key, origin=finished), "", requirements)
             else:
+                old_states = self._released[index]
+                requirements = with_edited_meetings(requirements, old_states, self._term.calendar, self._first_day)
                 request = row.wish._replace(fit=requirements._replace(origin=finished))
                 self._rows[index] = with_planned_room(row._replace(wish=request), None, self._term)
         self._exchanges = [each for each in self._exchanges if each.indexes[0] not in self._released]

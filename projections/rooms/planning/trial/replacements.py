@@ -5,6 +5,7 @@ A new booking gets the cancelled and moved meetings of its predecessors.
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from datetime import date
 from typing import Final
@@ -14,14 +15,21 @@ from projections.rooms.decisions.amendments import apply_amendment_or_cancel
 from projections.rooms.domain.date_scope import WHOLE
 from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.enrollments import carry_enrollments
+from projections.rooms.domain.instructors import carry_instructors
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import ALWAYS, Period, Times, union
 from projections.rooms.domain.requested_dates import merged_spans, span_on_date
 from projections.rooms.domain.requirements import DatedSpan, Requirements, display_name
 from projections.rooms.domain.series import Series, dated_span_of, pair_meetings
-from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
+from projections.rooms.domain.term_calendar import InvalidDates, Occurrence, TermCalendar
 from projections.rooms.planning.import_ids import derive_next_id
-from projections.rooms.planning.matching.meeting_edits import MeetingEdits, Meetings, is_booked_by_date
+from projections.rooms.planning.matching.meeting_edits import (
+    MeetingEdits,
+    Meetings,
+    booked_meetings,
+    is_booked_by_date,
+    with_meetings,
+)
 from projections.rooms.planning.matching.raised_enrollments import ListedEnrollment
 from projections.rooms.planning.matching.row_changes import SECTIONS
 from projections.rooms.planning.preview_results import PreviewRow, ReplacementStep, RowsByIndex
@@ -238,10 +246,7 @@ def corrections_for_exceptions(
     other_parts = section_times - Times.of(new.requirements.hours)
     since = str(first_day or "")
     actual = frozenset(meeting for meeting in booked.meetings if str(meeting.day) >= since)
-    if is_booked_by_date(old.requirements) or not booked.pattern:
-        edited = _edited_dates(old.requirements, actual, other_parts, calendar, since)
-    else:
-        edited = _edited_series(old.requirements, new.requirements, other_parts, calendar)
+    edited = _edited_meetings(old.requirements, new.requirements, other_parts, calendar, since)
     wanted = {meeting for meeting in edited if str(meeting.day) >= since} - (set(handed_over) - actual)
     originals = {meeting: edited[meeting] for meeting in sorted(wanted - actual)}
     cancelled = sorted(actual - wanted - set(originals.values()))
@@ -271,6 +276,39 @@ def exact_correction(amendment: Amendment, old: Requirements, new: Requirements)
     """Return the correction that stores `new` in the booking that an empty amendment names."""
     values = {name: value for name, value in new._asdict().items() if value != getattr(old, name)}
     return NO_CORRECTION._replace(amendments=(amendment._replace(**values),), exact=True)
+
+
+def with_edited_meetings(
+    new: Requirements, old_states: Sequence[BookingState], calendar: TermCalendar | None, first_day: date | None
+) -> Requirements:
+    """Return a request that lists its dates, with the cancellations and moves of its predecessors, if they had any.
+
+    A denied request cannot be corrected, so this is the only form in which a later booking of it gets those edits.
+    """
+    if calendar is None:
+        return new
+    since = str(first_day or "")
+    listed = booked_meetings(new.times, calendar, since)
+    meetings = set(listed)
+    for old in old_states:
+        others = union(other.meetings for other in old_states if other is not old)
+        edited = _edited_meetings(old.requirements, new, others - old.meetings, calendar, since)
+        meetings -= {meeting for meeting in listed.difference(edited) if not _is_during(meeting, others, calendar)}
+        meetings |= {meeting for meeting in edited.keys() - listed if str(meeting.day) >= since}
+    if meetings and meetings != listed:
+        with suppress(InvalidDates):  # there are too many
+            return carry_instructors(new, with_meetings(new, frozenset(meetings), calendar), calendar)
+    return new
+
+
+def _edited_meetings(
+    old: Requirements, new: Requirements, other_parts: Times, calendar: TermCalendar, since: str
+) -> dict[Occurrence, Occurrence | None]:
+    booked = Series.of(new, calendar)
+    if booked.pattern and not is_booked_by_date(old):
+        return _edited_series(old, new, other_parts, calendar)
+    coming = frozenset(meeting for meeting in booked.meetings if str(meeting.day) >= since)
+    return _edited_dates(old, coming, other_parts, calendar, since)
 
 
 def _edited_series(
