@@ -9,11 +9,11 @@ term, path, *urls = sys.argv[1:]
 
 with aulario.connect(urls, token=os.environ["ROOMS_TOKEN"], ca=os.environ.get("ROOMS_CA")) as client:
     try:
-        result = client.import_sections(term, path, release_missing=True, release_limit="25%")
-    except aulario.Refused as refusal:  # with LIMIT_REACHED, the export may be incomplete, or for another term
+        result = client.import_sections(term, path, release_missing=True)
+    except aulario.Refused as refusal:  # the export may be incomplete, or for another term
         sys.exit(f"{refusal.code}: {refusal}")
 
-for note in filter(None, (result.warning, *result.notes)):
+for note in result.notes:
     print(note, file=sys.stderr)
 for section in result.sections:
     print(section.id or section.name, section.status, *section.rooms or [section.reason])
