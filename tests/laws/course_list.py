@@ -98,6 +98,10 @@ class CourseList(NamedTuple):
         return "exams" if "Date" in self.columns else "classes"
 
     @property
+    def name(self):
+        return "exams" if self.kind == "exams" else ""
+
+    @property
     def lines(self):
         return [line for row in self.rows for line in lines_of_row(row)] if "Dates" in self.columns else self.rows
 

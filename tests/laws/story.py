@@ -12,7 +12,6 @@ from tests.laws.course_list import CourseList, times_in_breaks, times_of_row
 from tests.laws.edits import Edits, read_facts
 from tests.laws.free_rooms import WITH_COMPUTERS
 from tests.laws.memory_server import crashing_after
-from tests.laws.short_courses import find_short_courses
 from tests.laws.stops import recording_stops
 from tests.laws.timetable import (
     ASPECTS,
@@ -57,7 +56,6 @@ class Story:
     - `earlier_rows`: by section, all rows that it ever had
     - `waived_rooms`: by section, the rooms that its rows named when a list began to keep rooms, and still name
     - `unfinished`: the sections whose latest list had a refused row, or was undone
-    - `short_courses`: the sections that ever had a row which counts as an exam
     - `last_days`: by section, the last day that was set by hand, even if that removed no meeting
     - `taught`: the sections that ever had an instructor, each with its faculty
     """
@@ -67,7 +65,6 @@ class Story:
         self.rows, self.options, self.kinds = {}, {}, {}
         self.pending = defaultdict(set)
         self.edits = Edits()
-        self.short_courses = set()
         self.displaced = defaultdict(set)
         self.earlier_rows = defaultdict(list)
         self.cancelled, self.moved, self.undoable = [], set(), {}
@@ -144,7 +141,6 @@ class Story:
 
     def _record_list(self, change, listed):
         former_edits = deepcopy(self.edits)
-        self.short_courses |= find_short_courses(self, listed)
         self.unfinished -= listed.sections.keys()
         if any(row["change"] in ("unplaced", "conflicting") for row in change.outcome.rows):
             self.unfinished |= listed.sections.keys()

@@ -74,9 +74,9 @@ class UseCases:
 
     def import_list(self, rows, columns, options):
         listed = CourseList(rows, columns, options)
-        return Action(
-            self._named_by(listed), ("import", "list.csv", "--yes", *NEW_VERSION, *options, *JSON), listed=listed
-        )
+        name = ("--list", listed.name) if listed.name else ()
+        words = "import", "list.csv", "--yes", *NEW_VERSION, *name, *options, *JSON
+        return Action(self._named_by(listed), words, listed=listed)
 
     def import_after_crash(self, rows, columns, options, choice):
         return self.import_list(rows, columns, options)._replace(crashes_after=2 + choice)
@@ -93,7 +93,9 @@ class UseCases:
             fields = {_FIELD_OF_COLUMN[name]: row.get(name) for name in columns if name in _FIELD_OF_COLUMN}
             fields |= {"details": {"title": row.get("Title")}} if "Title" in columns else {}
             sections.append(fields | ({"accounts": row.get("accounts", "").split()} if "accounts" in columns else {}))
-        return Action(self._named_by(listed), call=("import_rows", "", sections, releases_missing), listed=listed)
+        return Action(
+            self._named_by(listed), call=("import_rows", "", sections, releases_missing, listed.name), listed=listed
+        )
 
     def undo_import(self):
         return self._undo("import", ("undo-import", "--yes", *JSON))

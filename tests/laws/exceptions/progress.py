@@ -6,7 +6,6 @@ from itertools import combinations
 from tests.laws.campus import SEATS
 from tests.laws.course_list import changed_aspects, overlap, times_of_row
 from tests.laws.exceptions.table import allows
-from tests.laws.short_courses import find_short_courses, has_only_short_rows, is_short, looks_like_exams
 from tests.laws.story import UNDOS
 from tests.laws.timetable import DETAILS, PEOPLE, ROOM, SIZE, TIME, partners_of, week_of
 
@@ -210,34 +209,6 @@ def _(case):
 def _(case):
     column = {SIZE: "Students", PEOPLE: "accounts", TIME: "Weeks"}[case.aspect]
     return case.keeps_value(column)
-
-
-@allows(
-    "named past cancelled edits twice mail effect conflict complete last_list",
-    "a short course that continues no class counts as an exam",
-    skips_section=True,
-)
-def _(case):
-    story = case.story
-    name = case.section.removesuffix(" exam")
-    short_courses = set(story.short_courses)
-    if case.listed and case.listed.kind == "classes":
-        if case.section.endswith("exam") and looks_like_exams(story, case.listed):
-            return True
-        short_courses |= find_short_courses(story, case.listed)
-    if name not in short_courses:
-        return False
-    # That matters only if the section has an exam, weekly meetings or a booking by hand, or has left the list.
-    has_exam = f"{name} exam" in story.rows or case.listed_rows(f"{name} exam")
-    has_exam = has_exam or any(each.section == f"{name} exam" for each in case.change.before)
-    if has_exam or not all(map(is_short, (*case.listed_rows(name), *story.earlier_rows[name]))):
-        return True
-    return case.listed and not (case.rows and all(case.booking_before(each).origin for each in case.before))
-
-
-@allows("complete", "a list of short rows may keep the classes that it lacks", skips_section=True)
-def _(case):
-    return case.listed.kind == "classes" and not case.rows and has_only_short_rows(case.listed)
 
 
 @allows("last_list", "sections stay combined until their rows separate them")
