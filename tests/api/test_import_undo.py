@@ -19,7 +19,7 @@ DAYS = [f"2026-09-{day:02}" for day in range(7, 19)]
 def import_file(api, writer, tmp_path):
     def send(text, *options):
         (file := tmp_path / "list.csv").write_text(text)
-        result = aulario("import", file, "--term", writer.term, "--yes", *options, "--dir", api.directory)
+        result = aulario("import", file, "--term", writer.term, "--yes", "--force", *options, "--dir", api.directory)
         assert result.returncode == 0, result.stderr
         return result
 
@@ -68,7 +68,7 @@ def test_command_undoes_a_wrong_list_so_that_the_right_one_changes_nothing(api, 
     api.run("audit", "check")
 
 
-def test_list_that_matches_almost_nothing_gets_a_warning_and_is_still_sent(writer, import_file):
+def test_list_that_matches_almost_nothing_is_refused_until_it_is_forced(writer):
     def rows(course, count, day="Mo"):
         return [
             {"faculty": 1, "program": f"{course} {n}", "hours": f"{day} {n + 7}:00-{n + 8}:00"} for n in range(count)
@@ -79,15 +79,14 @@ def test_list_that_matches_almost_nothing_gets_a_warning_and_is_still_sent(write
         return writer.call("PUT", path, {"sections": sections})["warning"]
 
     assert writer.send_list(rows("Fall", 14))["warning"] is None
-    assert "none of the 14 sections" in warning(rows("Spring", 9) + rows("Fall", 4, "Tu"))
-    assert warning(rows("Fall", 14, "Tu")) is None, "every row has changed"
-    assert warning(rows("Fall", 3) + rows("Spring", 9)) is None, "a fifth is unchanged"
-    assert warning(rows("Fall", 1, "Tu")) is None, "one corrected row"
-    assert "lacks 13" in warning(rows("Fall", 1), "&release_missing=true")
+    assert "lacks or reschedules 14 of this list's 14" in warning(rows("Spring", 9) + rows("Fall", 4, "Tu"))
+    assert "new times to 14" in warning(rows("Fall", 14, "Tu"))
+    assert warning(rows("Fall", 1)) is None, "an excerpt"
+    assert "release 13" in warning(rows("Fall", 1), "&release_missing=true")
     assert warning(rows("Spring", 9), "&list=tutorials") is None
-    assert "warning: This list may be for another term" in import_file(HEADER + "1,Drawing,01,20,Fr 8-10\n").stderr
-    result = writer.send_list(rows("Spring", 2, "We"))
-    assert (result["counts"], "another term" in result["warning"]) == ({"ACCEPTED": 2}, True)
+    problem = writer.send_list(rows("Spring", 2, "We"), status=409)
+    assert (problem["code"], "send it once with force=true." in problem["detail"]) == ("UNLIKE_LIST", True)
+    assert writer.send_list(rows("Spring", 2, "We"), "?force=true")["counts"] == {"ACCEPTED": 2}
 
 
 def test_event_without_an_import_id_cannot_be_undone(api, writer):
@@ -129,7 +128,7 @@ def test_coordinator_undoes_an_import_from_its_result_or_the_log(api, writer, im
         return url
 
     url = settled(coordinator.upload("/pedir/lista", WRONG_LIST, periodo=writer.term).headers["Location"])
-    url = settled(coordinator.post(url, faltantes="liberar").headers["Location"])
+    url = settled(coordinator.post(url, faltantes="liberar", misma_lista="1").headers["Location"])
     coordinator.post(url)
     undo_url = coordinator.link(settled(url), "Undo the import")
     assert timetable(api, writer.term) != before

@@ -65,5 +65,5 @@ def test_python_clients(api, writer, is_remote):
         with pytest.raises(aulario.Refused, match=CAUSE) as refusal:
             send(25)
         assert (refusal.value.code, failing(api)) == ("LIMIT_REACHED", {1})
-        assert sum(section.released for section in send(87.5).missing) == 21
+        assert sum(section.released for section in send(87.5, force=True).missing) == 21
         assert failing(api) == {0}

@@ -3,7 +3,7 @@
 from tests.links.machines import machines_in
 from tests.process.running_cluster import wait_for
 
-NIGHTLY = "aulario import list.csv --faculty 1 --release-missing --release-limit 25% --yes"
+NIGHTLY = "aulario import list.csv --faculty 1 --release-missing --yes"
 
 
 def test_success_on_one_machine_clears_a_refusal_on_the_other(tmp_path):

@@ -14,7 +14,7 @@ def test_each_reader_sees_the_lists_of_their_faculties(site, browse, check_look,
 
     def send(rows, faculty, *options):
         (path := tmp_path / "list.csv").write_text("Course,Students,Hours\n" + "".join(rows))
-        nightly = "--term", term, "--faculty", faculty, "--yes", "--release-missing", "--release-limit", "25%"
+        nightly = "--term", term, "--faculty", faculty, "--yes", "--release-missing"
         return aulario("import", path, *nightly, *options, "--dir", site.cluster.directory).returncode
 
     def lines(*roles, language="en"):

@@ -232,7 +232,7 @@ def test_samples_are_shown_if_the_header_is_not_recognized(browse, check_look, h
     assert re.search("Sueco 1.*14:00.*25 estudiantes", page.texts("#new tbody tr")[0])
 
 
-def test_list_of_another_term_gets_a_warning_before_it_can_be_sent(site, browse, check_look, tmp_path):
+def test_list_of_another_term_can_be_confirmed_and_undone(site, browse, check_look, tmp_path):
     def timetable(course):
         return "Asignatura;Horario\n" + "".join(f"{course} {number};Lu 8-10\n" for number in range(12))
 
@@ -240,12 +240,11 @@ def test_list_of_another_term_gets_a_warning_before_it_can_be_sent(site, browse,
     site.run("term", "open", "ajena", "--rooms", tmp_path / "rooms.csv", "--yes")
     page = browse("/pedir/lista")
     preview(page, timetable("Otoño"), term="ajena")
-    assert page.count("#unrelated-list") == 0
+    assert page.count("#list-question") == 0
     send(page, "Reservar aula para 12 grupos")
     preview(page, timetable("Primavera"), term="ajena")
-    assert "ninguno de los 12 grupos importados en ajena" in page.text("#unrelated-list")
-    assert page.texts("#progress .main") == ["Elegir otro periodo u otro archivo"]
-    check_look(page, "unrelated-list")
+    assert "12 de los 12 grupos" in page.text("#list-question")
+    page.click("Una nueva versión de esta lista")
     send(page, "Reservar aula para 12 grupos")
     page.click("Deshacer la importación")
     check_look(page, "undo-import")

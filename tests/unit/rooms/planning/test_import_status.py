@@ -7,7 +7,7 @@ import pytest
 from tests.laws.campus import TERM, run_command
 from tests.laws.memory_server import crashing_after
 from tests.unit.rooms.planning.nightly_lists import LIMIT, rows, send
-from tests.unit.rooms.planning.office import day, ranged
+from tests.unit.rooms.planning.office import HEADER, day, ranged
 
 pytestmark = pytest.mark.slow
 
@@ -84,3 +84,47 @@ def test_import_succeeds_if_its_status_cannot_be_written(office):
     assert send(rows(1)).status == 0
     assert lines() == ""
     assert [path.name for path in DATA.iterdir()] == ["import-status.json"]
+
+
+@pytest.mark.parametrize(
+    ("text", "options", "line"),
+    [
+        (rows(2, "Law"), (), "the file is unlike its list"),
+        (rows(20).replace("Art", "Law", 5), (), "it lacks 5 of 20 sections, and adds others"),
+        (
+            rows(20).replace(" 8:00-9:00", " 20:00-21:00").replace(" 9:00-10:00", " 21:00-22:00"),
+            (),
+            "new times to 10 of",
+        ),
+        (rows(20), ("--list", "other"), "imported under another name"),
+    ],
+    ids=["other list", "renamed", "rescheduled", "other name"],
+)
+def test_unlike_file_is_shown_even_if_it_would_release_nothing(office, text, options, line):
+    words = "import", "list.csv", "--faculty", 1, "--yes", "--list", "classes"
+    Path("list.csv").write_text(HEADER + rows(20))
+    run_command(*words)
+    Path("list.csv").write_text(HEADER + text)
+    assert run_command(*words, *options).status == 1
+    assert line in lines()
+    Path("list.csv").write_text(HEADER + rows(20))
+    run_command(*words)
+    assert "Refused" not in lines()
+
+
+def test_refusal_of_a_second_file_stays_until_it_has_a_name(office):
+    send(rows(20))
+    send(rows(2, "Law"), path=Path("evening.csv"))
+    send(rows(20))
+    assert "unlike its list" in lines()
+    send(rows(2, "Law"), "--list", "evening", path=Path("evening.csv"))
+    assert "Refused" not in lines()
+
+
+def test_refusal_of_a_wrong_file_ends_with_the_next_night(office):
+    office.advance(1)
+    send(rows(20))
+    send(rows(2, "Law"), path=Path("wrong.csv"))
+    office.advance(1, "Tu")
+    send(rows(20))
+    assert "Refused" not in lines()

@@ -68,13 +68,21 @@ def test_stored_sample_is_read(tmp_path):
     assert not summarize_imports(statuses, lambda _term: False).failing
 
 
+def test_stored_sample_of_format_2_is_read(tmp_path):
+    shutil.copy(SAMPLE.with_name("import-status-format-2.json"), tmp_path / IMPORT_STATUS_FILE)
+    [refused] = statuses = read_import_statuses(tmp_path)
+    assert refused.file == "7d793037a0760186"
+    error = summarize_imports(statuses, lambda _term: True).last_error
+    assert error == "it would give new times to 27 of 30 sections (term 2027-1)"
+
+
 @pytest.mark.parametrize(
     "content",
     [
         b"",
         b"[]",
         b"\xff",
-        SAMPLE.read_bytes().replace(b'"format":1', b'"format":2'),
+        SAMPLE.read_bytes().replace(b'"format":1', b'"format":3'),
         SAMPLE.read_bytes().replace(b"1798586400.5", b"1e30"),
     ],
     ids=range(5),
