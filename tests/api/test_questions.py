@@ -61,7 +61,7 @@ def test_import_whose_only_news_is_a_question_records_it_and_has_no_id(api, chan
 def test_retry_gets_the_first_result_on_either_interface_and_another_answer_is_refused(api, other, asked, operator):
     botany = questions_by_name(api, asked)["Botany 1"]
     first = answer(api, botany, "list", operator).json
-    assert first["awaits_import"]
+    assert not first["awaits_import"]
     assert answer(other, botany, "list", operator).json == first
     refused = answer(other, botany, "mine", operator)
     assert (refused.status, refused.json["code"]) == (409, "OVERTAKEN")
@@ -124,6 +124,7 @@ def test_python_client_lists_and_answers(api, asked, client):
     settlement = client.settle(art, use_list=True)
     assert (bool(settlement.receipt), settlement.awaits_import) == (True, False)
     assert client.settle(art, use_list=True) == settlement
+    api.run("request", "Fair", 2, 0, "--faculty", 2, "--when", "Tu 12-14", "--term", asked.name)
     assert client.settle(questions["Botany 1"], use_list=True).awaits_import
     with pytest.raises(aulario.Refused) as refusal:
         client.settle(art, use_list=False)

@@ -81,7 +81,7 @@ def test_answers_say_when_they_take_effect_and_the_next_import_succeeds(browse, 
     page = start_page(browse, asked)
     for name, label, effect in (
         ("Art 1", "Use the list's", "Art 1 now has the list's values"),
-        ("Botany 1", "Use the list's", "The next import of the list applies its values"),
+        ("Botany 1", "Use the list's", "Botany 1 now has the list's values"),
         ("Chemistry 1", "Wait for", f"The first import that finds {asked.name}-L free"),
         ("Drama 1", "Keep the old hours", "Drama 1 stays as it is"),
     ):
@@ -91,6 +91,27 @@ def test_answers_say_when_they_take_effect_and_the_next_import_succeeds(browse, 
     assert asked.send() == 0
     assert asked.allocation("Art")["classrooms"] == [f"{asked.name}-L"]
     assert asked.allocation("Botany")["hours"] == ["TU 12:00-14:00"]
+
+
+def test_listed_hours_move_the_class_at_once(visit, asked):
+    page = visit(f"/hoy?periodo={asked.name}", language="en")
+    page.locator(".question", has_text="Botany 1").get_by_role("button", name="Use the list's").click()
+    expect(page.locator("#answered")).to_contain_text("Botany 1 now has the list's values")
+    assert asked.allocation("Botany")["hours"] == ["TU 12:00-14:00"]
+    expect(page.locator("#awaits_import")).to_have_count(0)
+
+
+def test_listed_hours_without_a_free_room_say_so_and_stay_under_today(site, visit, browse, check_look, asked):
+    site.run("request", "Fair", 2, 0, "--faculty", 2, "--when", "Tu 12-14", "--term", asked.name)
+    page = visit(f"/hoy?periodo={asked.name}", language="es")
+    page.locator(".question", has_text="Botany 1").get_by_role("button").last.click()
+    expect(page.locator("#answered")).to_contain_text("no hay un aula adecuada libre")
+    today = start_page(browse, asked)
+    assert "Botany 1" in today.text("#awaits_import")
+    assert "no suitable room is free" in today.text("#awaits_import")
+    check_look(today, "questions-awaiting")
+    asked.send()
+    assert start_page(browse, asked).count("#awaits_import") == 0
 
 
 def test_undo_of_an_answer_asks_again(browse, asked):

@@ -131,8 +131,8 @@ def _check_left_out_rows(record: events.RowsLeftOut, _fields: Mapping[str, Any])
 
 
 def _record_list_type(schema: MessageSchema, noun: str, max_length: int) -> FieldType:
-    item = record_type(schema)
-    return FieldType(list_reader(item.read, noun, 0, max_length), lambda records: list(map(item.write, records)))
+    read_records = list_reader(record_type(schema).read, noun, 0, max_length)
+    return FieldType(read_records, lambda records: [write(schema, record) for record in records])
 
 
 def _is_time_zone(value: Any) -> bool:

@@ -1,5 +1,6 @@
 """List the rows that imports could not apply, and answer their questions."""
 
+from collections.abc import Collection
 from contextlib import suppress
 from typing import NamedTuple
 from uuid import NAMESPACE_OID, uuid5
@@ -10,6 +11,7 @@ from ops.services.bookings.change import find_booking
 from ops.services.bookings.correction_scope import CorrectionScope
 from ops.services.errors import InvalidInput
 from ops.services.imports.edit_history import is_answer_void
+from ops.services.imports.listed_times import TimesObstacle, amendment_to_listed_times
 from ops.services.plans import Actor, CommandPlan, Note
 from ops.text.reasons import KEPT_MINE, USED_LIST
 from projections.rooms.commands import Amendment, Change, CorrectPlacements
@@ -23,7 +25,7 @@ from projections.rooms.domain.requested_dates import times_by_enrollment
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.columns import CONFIRMED
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.planning.matching.answers import field_digest
+from projections.rooms.planning.matching.answers import has_asked_value
 from projections.rooms.planning.matching.comparison_results import Conflict
 from projections.rooms.planning.matching.raised_enrollments import EnrollmentMerge, merge_enrollments
 from projections.rooms.planning.matching.row_changes import DATES, HOURS, ROOM, SEATS
@@ -53,11 +55,15 @@ def open_questions(
     history: RequestHistory, term: str, now: Moment, reader: Reader = UNRESTRICTED
 ) -> list[OpenQuestion]:
     """Return those of a term's open questions that the reader may see, in the order of their bookings."""
+    questions = (find_open_question(booking, now) for booking in _visible_bookings(history, term, reader))
+    return [question for question in questions if question is not None]
+
+
+def _visible_bookings(history: RequestHistory, term: str, reader: Reader) -> list[Booking]:
+    """Return the bookings that can have a question for the reader."""
     if term not in history.terms or history.terms[term].closed_seq is not None:
         return []
-    bookings = [booking for booking in history.revised_bookings(term) if may_see_question(reader, booking)]
-    questions = (find_open_question(booking, now) for booking in bookings)
-    return [question for question in questions if question is not None]
+    return [booking for booking in history.revised_bookings(term) if may_see_question(reader, booking)]
 
 
 def may_see_question(reader: Reader, booking: Booking) -> bool:
@@ -65,15 +71,20 @@ def may_see_question(reader: Reader, booking: Booking) -> bool:
 
 
 def find_open_question(booking: Booking, now: Moment) -> OpenQuestion | None:
-    if not (booking.has_question and booking.revision_seqs) or booking.state != CONFIRMED:
-        return None
-    question = Question.of(booking.origin)
+    question = _current_question(booking, now)
     if question is None or (question.answer and not is_answer_void(booking)):
-        return None
-    if booking.cancelled_seq or are_meetings_over(booking.hours, booking.calendar, now):
         return None
     fields = _differing_fields(booking, question, now)
     return OpenQuestion(booking, question._replace(answer=""), fields) if fields else None
+
+
+def _current_question(booking: Booking, now: Moment) -> Question | None:
+    """Return the question, answered or not, of a booking that has coming meetings."""
+    if not (booking.has_question and booking.revision_seqs) or booking.state != CONFIRMED:
+        return None
+    if booking.cancelled_seq or are_meetings_over(booking.hours, booking.calendar, now):
+        return None
+    return Question.of(booking.origin)
 
 
 def can_use_list(question: Question) -> bool:
@@ -118,6 +129,15 @@ def plan_answer(
     assert origin is not None
     remaining = set(asked.fields)
     amendment = Amendment(*key)
+    obstacle = None
+    if answer == USE_LIST and _is_about_times(remaining):
+        result = amendment_to_listed_times(history, booking, asked.question, now)
+        if isinstance(result, TimesObstacle):
+            obstacle = result
+        else:
+            amendment = result
+            origin = Origin.from_stored(amendment.origin or ()) or origin
+            remaining -= {HOURS, DATES}
     if answer == USE_LIST and SEATS in remaining:
         seats = asked.question.listed[0].seats
         amendment = amendment._replace(seats=seats)
@@ -130,7 +150,7 @@ def plan_answer(
     origin = with_question(origin, asked.question.with_answer(answer, remaining) if remaining else None)
     command = command._replace(amendments=(amendment._replace(origin=origin.to_stored()),))
     command = CorrectionScope.from_now().apply_to_command(command, booking.calendar, amends=True)
-    notes = (Note("questions.next_import"),) if answer == USE_LIST and remaining else ()
+    notes = (_waiting_note(asked.question, obstacle),) if answer == USE_LIST and remaining else ()
     return CommandPlan(command, role, notes)
 
 
@@ -142,6 +162,37 @@ def awaits_import(booking: Booking) -> bool:
     """Return whether someone has chosen values of the list that only the next import can apply."""
     question = Question.of(booking.origin)
     return question is not None and question.answer == USE_LIST
+
+
+def awaited_answers(history: RequestHistory, term: str, now: Moment, reader: Reader) -> list[Booking]:
+    """Return the bookings that the reader may see, and that still lack values which someone chose from the list."""
+    bookings = []
+    for booking in _visible_bookings(history, term, reader):
+        question = _current_question(booking, now)
+        if question is None or question.answer != USE_LIST or is_answer_void(booking):
+            continue
+        if _differing_fields(booking, question, now):
+            bookings.append(booking)
+    return bookings
+
+
+def explain_waiting(history: RequestHistory, booking: Booking, now: Moment) -> Note:
+    """Return why a booking that `awaits_import` does not have the list's values yet."""
+    question = Question.of(booking.origin)
+    assert question is not None
+    is_about_times = _is_about_times(question.all_digests)
+    result = amendment_to_listed_times(history, booking, question, now) if is_about_times else None
+    return _waiting_note(question, result if isinstance(result, TimesObstacle) else None)
+
+
+def _waiting_note(question: Question, obstacle: TimesObstacle | None) -> Note:
+    if obstacle is not None:
+        return Note(f"questions.waits.{obstacle}")
+    return Note("questions.waits.whole_rows" if question.row_digests else "questions.next_import")
+
+
+def _is_about_times(fields: Collection[str]) -> bool:
+    return HOURS in fields or DATES in fields
 
 
 def coming_times(booking: Booking, now: Moment) -> Times:
@@ -176,11 +227,11 @@ def _differing_fields(booking: Booking, question: Question, now: Moment) -> tupl
     rooms = " ".join(coming_rooms(booking, now))
     current = Origin.of(booking.requirements)._replace(name=booking.full_name, room=rooms)
     fields = []
-    for field, digest in question.all_digests.items():
+    for field in question.all_digests:
         if field == SEATS:
             differs = _has_conflicting_enrollment(booking, question.listed[0].seats, now)
         else:
-            differs = field_digest(field, current) != digest
+            differs = not has_asked_value(question, field, current)
         if differs:
             fields.append(field)
     return tuple(fields)
@@ -197,7 +248,7 @@ def _moves_to_listed_room(history: RequestHistory, asked: OpenQuestion, now: Mom
     booking = asked.booking
     catalog = booking.term.catalog
     room = asked.question.listed[0].room
-    if ROOM not in asked.fields or HOURS in asked.fields or DATES in asked.fields or room not in catalog.ids:
+    if ROOM not in asked.fields or _is_about_times(asked.fields) or room not in catalog.ids:
         return ()
     position = catalog.ids.index(room)
     is_free = is_free_room(Availability.of(history, booking.term.name), booking, position, now)

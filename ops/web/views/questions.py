@@ -11,7 +11,9 @@ from ops.services.imports.permissions import may_change_faculty
 from ops.services.imports.question_summaries import QuestionDescriber, QuestionSummary
 from ops.services.imports.questions import (
     OpenQuestion,
+    awaited_answers,
     awaits_import,
+    explain_waiting,
     find_open_question,
     is_answer,
     may_see_question,
@@ -29,6 +31,7 @@ from projections.rooms.planning.matching.comparison_results import Conflict
 
 KIND: Final = "row_not_applied"
 LEFT_OUT_KIND: Final = "row_left_out"
+AWAITING_KIND: Final = "awaits_import"
 ANSWERED_FIELD: Final = "respondida"
 """The query parameter with the number of the booking whose question the user has just answered."""
 
@@ -73,6 +76,16 @@ def build_left_out_list(request: Request, history: RequestHistory, terms: Sequen
     entries = [entry for term in terms for entry in list_left_out_entries(history, term, today, translate, reader)]
     page, is_unfolded = _select_rows(request, LEFT_OUT_KIND, entries)
     return LeftOutList(page, is_unfolded, sum(entry.count for entry in entries))
+
+
+def build_awaiting_list(request: Request, history: RequestHistory, terms: Sequence[str]) -> tuple[Page, bool]:
+    """Return the bookings whose answers wait for an import, each with the reason, and whether they are unfolded."""
+    reader = signed_in_user(request).reader
+    now = current_moment()
+    bookings = [booking for term in terms for booking in awaited_answers(history, term, now, reader)]
+    page, is_unfolded = _select_rows(request, AWAITING_KIND, bookings)
+    translate = translations_for(request)
+    return page._replace(rows=[(each, _waiting_in_words(history, each, translate)) for each in page.rows]), is_unfolded
 
 
 def build_question_list(request: Request, history: RequestHistory, terms: Sequence[str]) -> QuestionList:
@@ -120,16 +133,21 @@ def _find_answer_note(request: Request, history: RequestHistory) -> AnswerNote |
     step = booking.step_at(booking.revision_seqs[-1])
     if not is_answer(step) or not may_change_faculty(signed_in_user(request).actor, booking.faculty_id):
         return None
-    effect = _answer_in_words(booking, translations_for(request))
+    effect = _answer_in_words(history, booking, translations_for(request))
     return AnswerNote(booking.number, effect, undo_url(step.seq, request_url(booking.number)))
 
 
-def _answer_in_words(booking: Booking, translate: Translations) -> str:
+def _waiting_in_words(history: RequestHistory, booking: Booking, translate: Translations) -> str:
+    return explain_waiting(history, booking, current_moment()).text(translate)
+
+
+def _answer_in_words(history: RequestHistory, booking: Booking, translate: Translations) -> str:
     question = Question.of(booking.origin)
     if question is None:
         return translate("questions.applied", name=booking.name)
     if awaits_import(booking):
-        return f"{translate('questions.chosen', name=booking.name)} {translate('questions.next_import')}"
+        reason = _waiting_in_words(history, booking, translate)
+        return f"{translate('questions.chosen', name=booking.name)} {reason}"
     if question.cause == Conflict.ROOM_UNAVAILABLE and not question.row_digests:
         return translate("questions.waiting", name=booking.name, room=question.listed[0].room)
     return translate("questions.kept", name=booking.name)

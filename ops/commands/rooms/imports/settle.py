@@ -53,8 +53,8 @@ def settle(
     """Decide about a SECTION whose row an import could not apply. `aulario today` lists those sections.
 
     SECTION is the name as `today` shows it, or the booking's transaction id. The list's enrollment applies at once, and
-    so does its room if that is free. The next import applies its other values. An operator may settle any section; a
-    faculty only its own.
+    so do its times or its room if a room is free. The next import applies its other values. An operator may settle any
+    section; a faculty only its own.
 
     Exit status 0 if the answer is recorded, 1 if the section has no open question or the servers refuse, 2 if several
     match, 3 if no primary was reached or the outcome is unknown.

@@ -34,7 +34,7 @@ from ops.web.sessions import current_user
 from ops.web.shared_refreshes import REFRESH_HEADER
 from ops.web.views.event_list import EventList, build_event_list
 from ops.web.views.links import BOOKING_PATH, free_rooms_url, url_with_query
-from ops.web.views.questions import build_left_out_list, build_question_list
+from ops.web.views.questions import build_awaiting_list, build_left_out_list, build_question_list
 from ops.web.views.room_map import RoomMapBuilder
 from ops.web.views.small_calendar import build_small_calendar
 from ops.web.views.visible_terms import VisibleTerms
@@ -165,6 +165,7 @@ def build_routes(
             decided_groups=[group for group in groups if group.is_decided],
             questions=build_question_list(request, history, [each.term for each in overviews]),
             left_out=build_left_out_list(request, history, [each.term for each in overviews]),
+            awaiting=build_awaiting_list(request, history, [each.term for each in overviews]),
             faculties=history.faculties,
             faculty_names=[name for faculty_id, name in history.faculties.items() if faculty_id in faculty_ids],
             page_number=number,

@@ -21,6 +21,7 @@ from projections.rooms.planning.matching.row_changes import (
     ROOMS,
     SEATS,
     SECTIONS,
+    is_regular_series,
 )
 from projections.rooms.planning.term_bookings import ImportHistory, TermBooking
 
@@ -117,7 +118,15 @@ def _overruled_cause(question: Question) -> str:
 def _unchanged_fields(row: ListRow, question: Question) -> list[str]:
     """Return the fields in which a row still has the value that was asked about."""
     values = listed_values(row)
-    return [field for field, digest in question.all_digests.items() if field_digest(field, values) == digest]
+    return [field for field in question.all_digests if has_asked_value(question, field, values)]
+
+
+def has_asked_value(question: Question, field: str, values: Origin) -> bool:
+    """Return whether a row or a booking has the list's value in one of a question's fields."""
+    if field_digest(field, values) != question.all_digests[field]:
+        return False
+    # The dates of an exam or a short course include its hours, but their digest does not.
+    return field != DATES or is_regular_series(values.times) or values.times.hours == question.listed[0].times.hours
 
 
 def listed_values(row: ListRow) -> Origin:

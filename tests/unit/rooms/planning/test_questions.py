@@ -7,7 +7,7 @@ import pytest
 from projections.rooms.directory.events import ErasureOrdered
 from projections.rooms.domain.questions import Question
 from projections.rooms.queries.import_changes import last_import
-from tests.laws.campus import Campus, run_command
+from tests.laws.campus import TERM, Campus, run_command
 from tests.unit.ops.services.erasure.rewriting import rewrite
 from tests.unit.rooms.planning.office import HEADER, KEEP, Office, dated, day, ranged
 
@@ -108,19 +108,92 @@ def test_kept_value_is_asked_about_only_if_the_list_changes_it_again(enrollment_
 @pytest.mark.parametrize("answer", ["--keep-mine", "--use-list"])
 def test_answer_does_not_cover_a_newer_value(hours_conflict, answer):
     office = hours_conflict
+    fill_rooms(office, "We 8-10")  # so that the list's hours must wait
     settle(office, answer)
     assert office.send(art("Th 8-10"), *KEEP) == ["conflicting"]
     assert (office.times("Art", 2), office.questions()) == (["Tu 8"], [("Art 1", "corrected", "hours")])
 
 
-def test_listed_hours_apply_with_the_next_import_and_another_conflict_is_a_new_question(hours_conflict):
+def test_listed_hours_apply_at_once_and_another_conflict_is_a_new_question(hours_conflict):
     office = hours_conflict
     office.change("Art", "--seats", 25)
     settle(office, "--use-list")
-    assert office.times("Art", 2) == ["Tu 8"]
+    assert office.times("Art", 2) == ["We 8"]
     assert office.send(art("We 8-10", students=28), *KEEP) == ["conflicting"]
     assert (office.times("Art", 2), sizes(office)) == (["We 8"], {25})
     assert office.questions() == [("Art 1", "corrected", "seats")]
+
+
+@pytest.mark.parametrize(
+    ("first", "edit", "changed"),
+    [
+        (art(), "Tu 8-10", art("We 8-10")),
+        (art(), "Tu 8-10", art("Tu 9-11")),
+        (art("Mo We 8-10"), "Tu Th 8-10", art("Mo Fr 10-12")),
+        (art(), "Tu 8-10", ranged("Art", "We 8-10", range(1, 8), room="Small")),
+        (dated("Art", "Mo 8-10", [6]), "Mo 10-12", dated("Art", "We 14-16", [6])),
+        (dated("Art", "Mo 8-10", [3, 6]), "Mo 10-12", dated("Art", "Mo 14-16", [3, 6])),
+    ],
+    ids=["day", "overlap", "two days", "fewer weeks", "one date", "two dates"],
+)
+def test_listed_times_give_the_meetings_that_an_import_would(office, first, edit, changed):
+    office.send(first, *KEEP)
+    office.change("Art", "--when", edit, week=1)
+    if len(office.meetings("Art")) > 2:
+        office.cancel("Art", office.meetings("Art")[3].day)
+    assert office.send(changed, *KEEP) == ["conflicting"]
+    office.send(changed, *KEEP, "--replace")
+    expected = office.meetings("Art")
+    office.run("undo-import", "--yes")
+    assert office.meetings("Art") != expected
+    settle(office, "--use-list")
+    assert (office.meetings("Art"), office.questions()) == (expected, [])
+    seq = office.campus.history.seq
+    assert (office.send(changed, *KEEP), office.campus.history.seq) == (["unchanged"], seq)
+
+
+def test_listed_hours_wait_if_no_room_is_free(hours_conflict):
+    office = hours_conflict
+    fill_rooms(office, "We 8-10")
+    assert "no suitable room is free" in run_command("settle", "Art 1", "--use-list").stdout
+    assert (office.times("Art", 2), office.questions()) == (["Tu 8"], [])
+    office.run("release", office.booking("Talks", day(2, "We")).transaction_id, "--faculty", 2, "--reason", "over")
+    assert (office.send(art("We 8-10"), *KEEP), office.times("Art", 2)) == (["changed"], ["We 8"])
+
+
+def test_many_listed_dates_wait_for_the_import(office):
+    def rows(hours):  # a meeting in a break makes the row a list of dates
+        return ranged("Art", hours, range(1, 5)) + dated("Art", hours, [6])
+
+    office.run("term", "dates", TERM, day(1), day(10, "Fr"), "--pause", f"{day(6)}..{day(6, 'Fr')} Recess")
+    office.send(rows("Mo 8-10"))
+    office.change("Art", "--when", "Mo 14-16", week=1)
+    assert office.send(rows("We 10-12")) == ["conflicting"]
+    assert "does not hold all the list's dates" in run_command("settle", "Art 1", "--use-list").stdout
+    assert ({meeting.start for meeting in office.meetings("Art")}, office.questions()) == ({840}, [])
+
+
+def test_exam_at_other_hours_of_its_week_is_asked_about_each_time(office):
+    office.send(dated("Art", "Mo 8-10", [6]))
+    office.change("Art", "--when", "Mo 10-12", week=6)
+    for hours in ("We 14-16", "Th 14-16"):
+        assert office.send(dated("Art", hours, [6])) == ["conflicting"]
+        assert office.questions() == [("Art 1", "corrected", "dates")]
+        settle(office, "--keep-mine")
+
+
+def test_listed_hours_keep_a_moved_meeting(hours_conflict):
+    office = hours_conflict
+    office.reschedule("Art", day(3, "Tu"), "Tu 14-16")
+    settle(office, "--use-list")
+    assert (office.times("Art", 2), office.times("Art", 3)) == (["We 8"], ["Tu 14"])
+
+
+def test_undo_of_the_listed_hours_asks_again(hours_conflict):
+    office = hours_conflict
+    settle(office, "--use-list")
+    office.run("room", "undo", "--reason", "mistake")
+    assert (office.times("Art", 2), office.questions()) == (["Tu 8"], [("Art 1", "corrected", "hours")])
 
 
 def test_answer_does_not_cover_a_field_that_was_no_longer_shown(office):
@@ -137,6 +210,7 @@ def test_answer_does_not_cover_a_field_that_was_no_longer_shown(office):
 
 def test_later_edit_voids_the_answer_for_the_list(hours_conflict):
     office = hours_conflict
+    fill_rooms(office, "We 8-10")
     settle(office, "--use-list")
     office.change("Art", "--when", "Fr 8-10")
     assert office.questions() == [("Art 1", "corrected", "hours")]
@@ -234,7 +308,7 @@ def test_list_that_has_won_and_is_then_stopped_keeps_its_second_question(office)
     office.send(changed)
     assert [question[1] for question in office.questions()] == ["failed_check"]
     settle(office, "--use-list")
-    assert office.send(changed) == ["changed"]
+    assert (office.times("Art", 2), office.send(changed)) == (["Mo 10", "We 8"], ["unchanged"])
 
 
 def test_section_that_stays_without_a_booking_is_named_before_and_after_the_answer(office):
