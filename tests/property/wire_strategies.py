@@ -210,6 +210,8 @@ DIRECTORY_CHANGES = (
     *CHANGES,
     *PEOPLE_CHANGES,
     ANSWERS._replace(columns="program,-"),
+    ANSWERS._replace(list_name="", tables=((),)),
+    ANSWERS._replace(list_name="evening", week_numbers="2026-08-03"),
     ImportStarted("import", "2026-1", (1,), "digest", "f6" * 32),
     LEFT_OUT,
     STARTED,

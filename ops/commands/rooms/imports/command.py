@@ -49,7 +49,7 @@ def _parse_release_limit(_context: click.Context, _option: click.Parameter, text
 @columns_option
 @click.option("--keep-columns", is_flag=True, help="Use these --columns for later lists too.")
 @answer_options(for_rooms=False)
-@click.option("--forget-answers", is_flag=True, help="Drop the kept meanings and columns.")
+@click.option("--forget-answers", is_flag=True, help="Drop the list's kept meanings, columns and week numbers.")
 @click.option("--show-all", is_flag=True, help="List values and unclear rows in full.")
 @sheet_option
 @duration_option
