@@ -62,6 +62,8 @@ class ExpectedDirectory:
                     if scope in self.latest_imports:
                         self.superseded_imports[self.latest_imports[scope]] = None
                     self.latest_imports[scope] = import_id
+            case events.RowsLeftOut():
+                pass  # only the history has them
             case events.ImportAnswersSaved():
                 for faculty_id in record.faculty_ids:
                     self._save_answers(record, faculty_id)

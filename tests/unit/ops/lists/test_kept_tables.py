@@ -267,7 +267,8 @@ def test_retitled_column_keeps_its_place_in_the_name(registrar):
 
 def test_exams_do_not_inherit_the_table_of_the_classes(registrar):
     registrar.load(with_column(PLAIN, "Exam Date", "2026-12-15", "2026-12-16"))
-    assert registrar.load("Course,Section,Hours,Exam Date\nArt,A,10:00-12:00,2026-12-15\n") == ["new"]
+    exams = "Course,Section,Hours,Exam Date\nArt,A,10:00-12:00,2026-12-15\n"
+    assert registrar.load(exams, list_name="exams") == ["new"]
 
 
 def test_sections_that_share_an_unknown_place_stay_together(registrar):

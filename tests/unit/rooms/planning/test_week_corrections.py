@@ -87,11 +87,11 @@ def test_doubtful_weeks_leave_out_only_new_and_changed_rows(office):
     booked = f"{unchanged}Law,1,20,Tu 8-10,6-15\nZoo,1,20,We 8-10,6-15\n"
     office.send(booked, "--week-numbers", "term", header=WEEKLY)
     assert send(WEEKLY + booked, "--forget-answers").status == 0
-    seq = office.campus.history.seq
+    timetable = office.meetings("")
     rows = f"{unchanged}Law,1,25,Tu 8-10,6-15\nBio,1,20,Th 8-10,6-15\n"
     outcome = send(WEEKLY + rows, "--show-all", "-o", "json")
     assert {row["line"]: row["change"] for row in outcome.rows} == {2: "unchanged", 3: "unclear", 4: "unclear"}
-    assert (outcome.status, office.campus.history.seq) == (1, seq)
+    assert (outcome.status, office.meetings("")) == (1, timetable)
     assert "--week-numbers" in outcome.stderr
 
     assert send(f"{WEEKLY}{rows}Music,1,20,Fr 8-10,\n", "--release-missing").status == 1
@@ -111,7 +111,7 @@ def test_export_of_another_term_keeps_its_weeks(office):
     office.run("term", "open", "Last", "--rooms", "rooms.csv", "--yes")
     office.run("term", "dates", "Last", "2034-09-04", "2034-11-10")
     rows = "Art,1,20,Mo 8-10,1-4,,\nLaw,1,20,Tu 8-10,7-7,,\nZoo,1,20,We 8-10,,2034-09-04,2034-11-07\n"
-    send(f'{RANGED}{rows}Bio,1,20,Th 8-10,"2,4,9",,\n', "--term", "Last")
+    send(f'{RANGED}{rows}Bio,1,20,Th 8-10,"2,4,9",,\n', "--term", "Last", "--whole-term")
     outcome = send(run_command("allocations", "--term", "Last", "-o", "csv").stdout, "--term", TERM)
     assert outcome.status == 0 and "warning" not in outcome.stderr, outcome
     expected = {"Art": [1, 2, 3, 4], "Law": [7], "Zoo": list(range(1, 10)), "Bio": [2, 4, 9]}
