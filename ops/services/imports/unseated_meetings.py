@@ -10,7 +10,7 @@ from typing import NamedTuple
 from ops.services.imports.edit_history import is_by_import, is_edit
 from ops.text.reasons import IMPORT_UNDONE
 from projections.rooms.domain.periods import NEVER, Times, union
-from projections.rooms.domain.placements import whole_meetings
+from projections.rooms.domain.placements import meetings_within, whole_meetings
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.columns import CONFIRMED
 from projections.rooms.history.store import RequestHistory
@@ -53,14 +53,13 @@ def _may_lack_seats(booking: Booking) -> bool:
 
 
 def _released_times(booking: Booking) -> Times:
-    """Return the meetings that have had no room since a person took it."""
-    released = NEVER
+    """Return the meetings that have had no room since a person took it, from this booking or a predecessor."""
+    released = union(map(_released_times, booking.replaced_bookings))
     for step in filter(is_edit, map(booking.step_at, booking.correction_seqs)):
         placed_before = Times.of(step.before.hours) - step.before.unplaced_times
         released = (released | placed_before) & step.after.unplaced_times
     # A meeting that a list has given other hours since is another meeting.
-    roomless = booking.unplaced_times
-    return roomless - whole_meetings(booking.hours, roomless - released)
+    return meetings_within(booking.hours, released & booking.unplaced_times)
 
 
 def _times_left_to_imports(booking: Booking, chosen_rooms: frozenset[int]) -> Times:

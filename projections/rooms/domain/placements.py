@@ -79,6 +79,12 @@ def whole_meetings(hours: Hours, times: Times) -> Times:
     return Times.of_spans((start, end, weeks & times.weeks_during(start, end)) for start, end, weeks in spans_of(hours))
 
 
+def meetings_within(hours: Hours, times: Times) -> Times:
+    """Return the meetings of a request that lie wholly within `times`."""
+    all_times = Times.of(hours)
+    return all_times - whole_meetings(hours, all_times - times)
+
+
 def meeting_periods(hours: Hours, times: Times) -> tuple[Period, ...]:
     """Express some of a request's meetings as periods, such that no meeting overlaps two of them.
 

@@ -16,6 +16,7 @@ from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
+from projections.rooms.domain.placements import meetings_within
 from projections.rooms.domain.requirements import NamedTexts
 from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.planning.matching.comparison_results import Conflict
@@ -25,7 +26,7 @@ from projections.rooms.planning.preview_results import PreviewRow, ReplacementSt
 from projections.rooms.planning.term_bookings import ImportHistory, RoomSources
 from projections.rooms.planning.trial.amendment_batches import RowAmendment, amend_in_batches
 from projections.rooms.planning.trial.dry_run import NO_CORRECTION, DryRun
-from projections.rooms.planning.trial.former_rooms import restore_rooms
+from projections.rooms.planning.trial.former_rooms import release_rooms, restore_rooms
 from projections.rooms.planning.trial.kept_rooms import NamedRoomMove, change_rooms
 from projections.rooms.planning.trial.meeting_instructors import reassign_meetings
 from projections.rooms.planning.trial.nearly_free_changes import amend_around_dates, move_where_free
@@ -72,6 +73,7 @@ class BookingChanges:
         self._term = dry_run.term(term)
         self._options = options
         self._history = history
+        self._released_meetings = dict(history.released_meetings)
         self._first_day = date_scope(self._term.calendar, options.since).first
         self._rows = dict(rows)
         self._comparisons = [*comparison.rows, *comparison.remainders]
@@ -288,7 +290,7 @@ class BookingChanges:
         booking = self._comparisons[index].booking
         if booking is not None and not booking.is_moved_by_hand:
             move = move._replace(only_from="")  # its substitutes were not chosen by hand
-        released = self._history.released_meetings.get(move.request.key, NEVER)
+        released = self._released_meetings.get(move.request.key, NEVER)
         correction = move_where_free(self._dry_run, self._term, move, released)
         if correction is not None:
             self._steps.append(correction)
@@ -299,7 +301,7 @@ class BookingChanges:
         """Seat the meetings of changed classes that lack a room or seats, and return whether any found one."""
         # A plan can free a room for a whole class, but cannot move a class that has several rooms.
         seating = ClassSeating(self._dry_run, self._term, may_divide=not self._options.move)
-        released = self._history.released_meetings
+        released = self._released_meetings
         corrections = seating.run({key: times - released.get(key, NEVER) for key, times in self._unseated.items()})
         self._steps += corrections
         for correction in corrections:
@@ -378,12 +380,23 @@ class BookingChanges:
             # Its result must be fetched after a move.
             self._rows[index] = row._replace(seq=0, is_returning=index in self._released)
             self._apply_listed_enrollment(index)
+            self._keep_rooms_released(index)
             self._displaced.append(index)
             staying = self._return_to_former_rooms(index)  # before a later replacement takes the room
             chosen_rooms = self._dry_run.booking(*row.wish.key).rooms_during(staying)
             self._unseated[row.wish.key] = ALWAYS - union(chosen_rooms.values())
         if row.original is None and self._follows_named_room(index):
             self._await_named_room_beside(index, staying)
+
+    def _keep_rooms_released(self, index: int) -> None:
+        """Take a replacement's room from the meetings whose room a person had released in all its predecessors."""
+        row = self._rows[index]
+        keys = [(each.faculty_id, each.transaction_id) for each in row.replaced_allocations]
+        released = union(self._released_meetings.get(key, NEVER) for key in keys)
+        released -= union(times for _, old_id in keys for _, times, _ in self._before[old_id].placements)
+        if times := released and meetings_within(self._dry_run.booking(*row.wish.key).requirements.times, released):
+            self._released_meetings[row.wish.key] = times
+            self._steps += release_rooms(self._dry_run, self._term, row.wish, times)
 
     def _await_named_room_beside(self, index: int, staying: Times) -> None:
         """Let a booking wait for its named room, except for the meetings that are `staying` in chosen rooms."""

@@ -42,6 +42,16 @@ def restore_rooms(
     return corrections, staying
 
 
+def release_rooms(dry_run: DryRun, term: Term, request: ImportedRequest, times: Times) -> list[CorrectPlacements]:
+    """Leave a new booking's meetings at these times without a room, and return the corrections."""
+    new = dry_run.booking(*request.key)
+    corrections = []
+    for room, own_times in new.rooms_during(times & date_scope(term.calendar, dry_run.since).times).items():
+        periods = meeting_periods(new.requirements.times, own_times)
+        corrections.append(NO_CORRECTION._replace(changes=(Change(*request.key, room.id, ""),), at=periods))
+    return [correction for correction in corrections if dry_run.apply(term.name, correction) is None]
+
+
 def _return_to_former_rooms(
     dry_run: DryRun, term: Term, row: PreviewRow, old_states: Sequence[BookingState], staying: Times
 ) -> list[CorrectPlacements]:

@@ -170,6 +170,17 @@ def test_room_that_was_released_by_hand_stays_released(office, values):
     assert [meeting.day for meeting in office.meetings("Art") if not meeting.rooms] == [day(4)]
 
 
+@pytest.mark.parametrize("options", [(), ("--keep-rooms",)])
+def test_released_room_stays_released_in_a_replacement(office, options):
+    header, row = "Faculty,Course,Students,Hours,CRN,Room\n", "{},Art,{},Mo 8-10,50001,Small\n"
+    office.send(row.format(1, 20), *options, header=header)
+    release(office, "Art", "--room", "Small", "--on", day(4))
+    for students in (20, 21):
+        assert office.send(row.format(2, students), *options, "--replace", header=header) == ["changed"]
+        assert [meeting.day for meeting in office.meetings("Art") if meeting.rooms != ("Small",)] == [day(4)]
+        assert office.rooms("Art", day(4)) == []
+
+
 def interrupted_imports(office, rows, *options):
     """Yield once for each command of an import, on a copy of the term in which the import stopped before it."""
     Path("list.csv").write_text(HEADER + rows)
