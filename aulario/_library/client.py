@@ -189,6 +189,7 @@ class Client(Log):
         release_limit: str | float | None = None,
         force: bool = False,
         keep: bool = False,
+        replace: bool = False,
         whole_term: bool = False,
         list_name: str | None = None,
         faculty: int | None = None,
@@ -203,6 +204,7 @@ class Client(Log):
 
         It raises Refused instead of releasing more of the list than `release_limit`, by default "5%". Unless you pass
         `force`, it also refuses rows that are unlike their list.
+        A row that conflicts with a change by hand becomes a question, unless `replace` lets it override the change.
         A CSV file that is not Unicode needs an `encoding`, such as "windows-1252".
         """
         arguments = dict(locals())
@@ -210,6 +212,8 @@ class Client(Log):
             del arguments["encoding"]
         if not force:  # likewise
             del arguments["force"]
+        if not replace:  # likewise
+            del arguments["replace"]
         if release_limit is not None:
             arguments["release_limit"] = str(release_limit)
         if week_numbers is not None:

@@ -16,3 +16,30 @@ def test_ended_term_needs_whole_term(api, writer):
         client.import_sections(writer.term, rows)
     assert (refusal.value.code, booked_classes(writer)) == ("TERM_ENDED", [])
     assert writer.send_list(rows, "?whole_term=true")["counts"] == {"ACCEPTED": 1}
+
+
+@pytest.mark.parametrize("is_remote", [False, True])
+def test_row_overrides_a_change_by_hand_only_with_replace(api, writer, is_remote):
+    [booked] = writer.send_list([row("Art", "Mo 8-10", seats=20)])["sections"]
+    api.run("change", booked["transaction_id"], "--seats", 25)
+    rows = [row("Art", "Mo 8-10", seats=22)]
+    with aulario.connect(api.url, token=writer.token) if is_remote else aulario.connect(api.directory) as client:
+
+        def seats():
+            return [booking.seats for booking in client.bookings(term=writer.term)]
+
+        assert (client.import_sections(writer.term, rows).changes["conflicting"], seats()) == (1, [25])
+        assert len(client.questions(writer.term)) == 1
+        client.import_sections(writer.term, rows, replace=True)
+        assert (seats(), client.questions(writer.term)) == ([22], [])
+
+
+def test_file_takes_replace_but_not_together_with_keep(api, writer):
+    path = f"/terms/{writer.term}/sections?faculty=1"
+    text = "Course,Students,Hours\nArt,{},Mo 8-10\n"
+    [booked] = writer.call("PUT", path, text.format(20).encode())["sections"]
+    api.run("change", booked["transaction_id"], "--seats", 25)
+    changed = text.format(22).encode()
+    assert writer.call("PUT", path, changed)["sections"][0]["change"] == "conflicting"
+    assert writer.call("PUT", f"{path}&replace=true&keep=true", changed, status=422)["field"] == "replace"
+    assert writer.call("PUT", f"{path}&replace=true", changed)["sections"][0]["change"] == "changed"

@@ -115,12 +115,13 @@ class Caller:
         may_undo = denials.may_undo_placement(self.history, booking)
         return may_undo and self._send(denials.plan_offer_undo(self.history, self.actor, booking, "test"))
 
-    def import_rows(self, rows, releases_missing, list_name=""):
+    def import_rows(self, rows, releases_missing, list_name="", replace=False):
         sections = SectionsToImport(
             TERM,
             msgspec.convert(rows, list[Section]),
             releases_missing=releases_missing,
             list_name=list_name,
+            replace=replace,
             force=True,
             release_limit="100",
         )

@@ -82,20 +82,20 @@ class UseCases:
         return self.import_list(rows, columns, options)._replace(crashes_after=2 + choice)
 
     def import_rows(self, rows, columns, options):
-        """The API retries denials and overrides edits. It combines rows only by their codes."""
+        """The API retries denials. It combines rows only by their codes."""
         releases_missing = "--release-missing" in options
+        replace = "--replace" in options
         columns = [column for column in columns if column in {*_FIELD_OF_COLUMN, "Title", "accounts"}]
         rows = [row for row in rows if row.get("Status") != "Cancelled"]
-        options = ["--again", "--replace", "--cross-listed", *["--release-missing"] * releases_missing]
+        options = ["--again", "--cross-listed", *["--replace"] * replace, *["--release-missing"] * releases_missing]
         listed = CourseList(rows, columns, options)
         sections = []
         for row in rows:
             fields = {_FIELD_OF_COLUMN[name]: row.get(name) for name in columns if name in _FIELD_OF_COLUMN}
             fields |= {"details": {"title": row.get("Title")}} if "Title" in columns else {}
             sections.append(fields | ({"accounts": row.get("accounts", "").split()} if "accounts" in columns else {}))
-        return Action(
-            self._named_by(listed), call=("import_rows", "", sections, releases_missing, listed.name), listed=listed
-        )
+        call = "import_rows", "", sections, releases_missing, listed.name, replace
+        return Action(self._named_by(listed), call=call, listed=listed)
 
     def undo_import(self):
         return self._undo("import", ("undo-import", "--yes", *JSON))

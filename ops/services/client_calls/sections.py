@@ -22,6 +22,7 @@ class ImportCall(msgspec.Struct):
     release_limit: str | None = None
     force: bool = False
     keep: bool = False
+    replace: bool = False
     whole_term: bool = False
     list_name: str | None = None
     file: Annotated[bytes, msgspec.Meta(max_length=FILE_MB_MAX * 1_000_000)] = b""

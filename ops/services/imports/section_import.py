@@ -50,7 +50,10 @@ from projections.rooms.planning.preview_results import ListPreview
 
 
 class SectionsToImport(NamedTuple):
-    """A list, as `rows` or a `file`. With `keeps_existing`, changed rows are added as further requests."""
+    """A list, as `rows` or a `file`.
+
+    With `keeps_existing`, changed rows are added as further requests. With `replace`, they override changes by hand.
+    """
 
     term: str
     rows: Sequence[Section]
@@ -68,6 +71,7 @@ class SectionsToImport(NamedTuple):
     week_numbers: str | None = None
     release_limit: str | None = None
     force: bool = False
+    replace: bool = False
 
 
 def check_sections(
@@ -77,6 +81,8 @@ def check_sections(
     for option in ("faculty", "sheets", "keep_rooms", "cross_listed", "encoding"):
         if sections.file is None and getattr(sections, option):
             raise invalid_argument(option, "applies only to a file; omit it, or send a file instead of rows")
+    if sections.replace and sections.keeps_existing:
+        raise invalid_argument("replace", "cannot be combined with keep")
     _parse_week_numbers(sections)
     _parse_release_limit(sections)
     if sections.faculty is not None:
@@ -131,10 +137,11 @@ def _plan_and_send(
         parsed_list = ParsedList(_read_file(reader.with_log(log), config, get_actor(), sections), {}, {})
     else:
         parsed_list = _read_rows(log, reader, config, sections)
-    # A file has the command's defaults. Rows also retry denials, and override changes that were made by hand.
+    # A file has the command's defaults. Rows also retry denials.
     options = ImportOptions(
         again=not is_file,
-        replaces=None if is_file and not sections.keeps_existing else not sections.keeps_existing,
+        replaces=False if sections.keeps_existing else (sections.replace or None),
+        adopts=sections.replace,
         list_name=sections.list_name,
         releases_missing=sections.releases_missing,
         spread=sections.spread,

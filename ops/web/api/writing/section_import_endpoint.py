@@ -31,6 +31,7 @@ RESULT_KEPT_S: Final = 60.0
 class ImportParameters(Input):
     term: Name
     keep: Annotated[bool, Meta(description="Keep the requests of changed rows, and add new ones.")] = False
+    replace: Annotated[bool, Meta(description="Let changed rows override changes made by hand.")] = False
     whole_term: Annotated[bool, Meta(description="Include the days that are over. An ended term needs this.")] = False
     release_missing: Annotated[bool, Meta(description="Release the imported sections that the list lacks.")] = False
     release_limit: Annotated[
@@ -71,6 +72,7 @@ async def import_sections(call: Call, parameters: ImportParameters, body: Sectio
         parameters.term,
         () if isinstance(body, bytes) else body.sections,
         keeps_existing=parameters.keep,
+        replace=parameters.replace,
         whole_term=parameters.whole_term,
         releases_missing=parameters.release_missing,
         release_limit=parameters.release_limit,
