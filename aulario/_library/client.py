@@ -194,7 +194,7 @@ class Client(Log):
         list_name: str | None = None,
         faculty: int | None = None,
         sheets: Sequence[str] = (),
-        keep_rooms: bool = False,
+        keep_rooms: bool | None = None,
         cross_listed: bool = False,
         spread: bool = False,
         week_numbers: str | date | None = None,
@@ -205,6 +205,7 @@ class Client(Log):
         It raises Refused instead of releasing more of the list than `release_limit`, by default "5%". Unless you pass
         `force`, it also refuses rows that are unlike their list.
         A row that conflicts with a change by hand becomes a question, unless `replace` lets it override the change.
+        Unless `keep_rooms` is given, a new list keeps the rooms that its file names, and others do as before.
         A CSV file that is not Unicode needs an `encoding`, such as "windows-1252".
         """
         arguments = dict(locals())
@@ -214,6 +215,8 @@ class Client(Log):
             del arguments["force"]
         if not replace:  # likewise
             del arguments["replace"]
+        if keep_rooms is None:  # and this value
+            del arguments["keep_rooms"]
         if release_limit is not None:
             arguments["release_limit"] = str(release_limit)
         if week_numbers is not None:

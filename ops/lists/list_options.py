@@ -9,7 +9,7 @@ from ops.lists.answers.meanings import ValueMeaning
 from ops.lists.times.week_numbering import WeekNumbering
 from projections.rooms.directory.events import ImportAnswersSaved
 from projections.rooms.domain.catalog import Catalog
-from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.meeting_times import Hours, Weeks
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
@@ -42,6 +42,16 @@ class BookedRooms(NamedTuple):
     preferences: frozenset[str] = frozenset()
 
 
+class RoomRecord(NamedTuple):
+    """Whether a section's booking keeps its named rooms. `is_own` means that it has this list's name."""
+
+    name: str
+    hours: Hours
+    weeks: Weeks
+    is_kept: bool
+    is_own: bool
+
+
 class TermDetails(NamedTuple):
     """A term's dates, rooms and bookings, and the cluster's time zone."""
 
@@ -72,6 +82,8 @@ class TermDetails(NamedTuple):
     """The names and hours of the sections and courses of the term's other lists, by the list's name."""
     sections_to_divide: frozenset[str] = frozenset()
     """The names of the sections that share a booking which someone has chosen to divide."""
+    room_records: Mapping[int, Sequence[RoomRecord]] = frozendict()
+    """By faculty id, those of this list's bookings or, if it has none, of the faculty's other bookings."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,6 +99,7 @@ class ListOptions:
     details: What is known about the term. Cross-listed sections that already share a request are combined again.
     cross_listing: Whether to look for cross-listed sections.
     by_room: Divide every section by its named rooms, which saves `with_named_rooms` a second reading.
+    ignored_rooms: The faculty id and name of the sections to which `by_room` does not apply.
     books_all_rooms: Also separate the rooms of a section that has one booking for them. See `simultaneous_rooms`.
     rooms_and_instructors: By line, for a table without such columns. They only separate rows at the same time.
     dividing_rooms: By line, for such a table, the rooms of the rows whose sections are to be divided by room.
@@ -116,6 +129,7 @@ class ListOptions:
     details: TermDetails = field(default_factory=TermDetails)
     cross_listing: bool = True
     by_room: bool = False
+    ignored_rooms: frozenset[tuple[int, str]] = frozenset()
     rooms_and_instructors: Mapping[int, tuple[str, str]] | None = None
     dividing_rooms: Mapping[int, Sequence[str]] | None = None
     saved_answers: Sequence[ImportAnswersSaved] | None = None
@@ -131,7 +145,9 @@ class ListOptions:
     stated_fields: frozenset[str] = frozenset()
     earlier_tables: Sequence[tuple[tuple[str, str], ...]] = ()
 
-    @property
-    def keeps_rooms(self) -> bool:
-        """Whether sections get the rooms that their rows name. JSON rows always do."""
-        return self.by_room or self.rooms_and_instructors is not None
+    def is_divided_by_room(self, section: tuple[int, str]) -> bool:
+        return self.by_room and section not in self.ignored_rooms
+
+    def keeps_rooms(self, section: tuple[int, str]) -> bool:
+        """Return whether a section gets the rooms that its rows name. JSON rows always do."""
+        return self.is_divided_by_room(section) or self.rooms_and_instructors is not None

@@ -12,7 +12,7 @@ from ops.lists.courses.rows_outside_term import RowsOutsideTerm
 from ops.lists.courses.sections import SkippedRow
 from ops.lists.files.diagnostics import UNREAD_TIMES, UNUSABLE_ANSWERS
 from ops.lists.files.tables import SourceRow
-from ops.lists.tables.columns import Column
+from ops.lists.tables.columns import ROOM, Column
 from projections.rooms.directory.events import ImportAnswersSaved
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.planning.import_options import RoomlessSection
@@ -39,6 +39,7 @@ class RequestImport:
     ids to the term's rooms that the rows name. If there are any, `read_by_room` reads the file again with a request for
     each room of a section; a file that was read in that way has `read_as_booked` instead. `unknown_rooms` has the
     named rooms that the term lacks, and `keeps_rooms` says whether the user keeps rooms, even if no row names one.
+    `ignored_rooms` has the faculty id and name of the sections that do not keep theirs unless the user chooses that.
     `read_with_all_rooms` is set if a section keeps one booking although its rows name several rooms at once.
     `unrelated_classes` is as in `ListContext`.
 
@@ -69,6 +70,7 @@ class RequestImport:
     read_as_booked: Callable[[], RequestImport] | None = field(default=None, compare=False, repr=False)
     unknown_rooms: Mapping[str, Sequence[str]] = field(default_factory=dict)
     keeps_rooms: bool = False
+    ignored_rooms: frozenset[tuple[int, str]] = frozenset()
     clashes: frozenset[str] = frozenset()
     unrelated_classes: frozenset[tuple[str, ...]] = frozenset()
     column_table: ColumnTable = field(default_factory=ColumnTable)
@@ -114,6 +116,13 @@ class RequestImport:
         """The number of requests whose rows name a room that the term has."""
         return sum(request.transaction_id in self.room_choices for request in self.requests)
 
+    @property
+    def has_room_column(self) -> bool:
+        return any(column.field == ROOM for column in self.columns)
+
+    def keeps_rooms_of(self, request: ImportedRequest) -> bool:
+        return self.keeps_rooms and request.section not in self.ignored_rooms
+
     def combinable_groups(self, *, clashing: bool) -> list[CrossListing]:
         """Return the combinable groups that seem to be double-booked, or the others."""
         return [
@@ -155,7 +164,7 @@ class RequestImport:
         """Return the import in which the sections that were booked in one of their named rooms get the others too."""
         if self.read_with_all_rooms is None:
             return self
-        return self._read_again(self.read_with_all_rooms).with_named_rooms()
+        return self._read_again(self.read_with_all_rooms)._with_room_preferences()
 
     def _read_again(self, read: Callable[[], RequestImport]) -> RequestImport:
         return replace(
@@ -164,6 +173,14 @@ class RequestImport:
             answers_to_save=self.answers_to_save,
             answers_to_copy=self.answers_to_copy,
         )
+
+    def with_default_rooms(self) -> RequestImport:
+        """Like `with_named_rooms`, except for `ignored_rooms`, and for a file without a column of rooms."""
+        if not self.has_room_column:
+            return self
+        file = self._with_room_preferences() if self.ignored_rooms else self.with_named_rooms()
+        # If the term has none of the rooms, they are another system's names, and a note on every row would not help.
+        return file if file.named_room_count else replace(file, unknown_rooms={})
 
     def with_named_rooms(self) -> RequestImport:
         """Return the import in which the sections keep the rooms that their rows name, or prefer them if several.
@@ -175,9 +192,12 @@ class RequestImport:
             names = {name for _, request in self.combined_listings for name in request.names}
             groups = [group for group in by_room.combinable_listings if names.intersection(group.request.names)]
             return by_room.with_combined_sections(groups).with_named_rooms()
+        return replace(self, ignored_rooms=frozenset())._with_room_preferences()
 
+    def _with_room_preferences(self) -> RequestImport:
         def with_room_preference(request: ImportedRequest) -> ImportedRequest:
-            if rooms := self.room_choices.get(request.transaction_id):
+            rooms = self.room_choices.get(request.transaction_id)
+            if rooms and request.section not in self.ignored_rooms:
                 return with_first_preference(request, rooms)._replace(
                     stated=(request.stated or frozenset()) | {"wishes"}, keeps_room=bool(request.room)
                 )

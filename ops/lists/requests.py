@@ -1,6 +1,6 @@
 """Read a list of requests: decode the file, find its table, read its sections, and build a request for each."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import cache, partial
@@ -148,6 +148,7 @@ def _read_source(
         roles_to_keep=roles_to_keep(whole_table),
         line_times=_find_line_times(table, sections, times_parser, weeks_parser),
         file_sha256=source.sha256,
+        ignored_rooms=options.ignored_rooms,
         unknown_faculties=row_parser.unknown_faculties,
         meanings=list(table.meanings.all()) if table.meanings else (),
         doubtful_weeks=find_doubtful_rows(table, sections, weeks_parser.column) if has_hours else None,
@@ -158,10 +159,15 @@ def _read_source(
     columns = summarize_columns(table, _RELEVANT_WORDS, result.notes, errors, builder.unknown_room_cells)
     result = replace(result, column_table=ColumnTable.of(columns, source, table.sheets))
     if result.room_choices:
-        read_again = cache(partial(_read_source, source, replace(options, by_room=not options.by_room), previous_rooms))
-        result = (
-            replace(result, read_as_booked=read_again) if options.by_room else replace(result, read_by_room=read_again)
-        )
+
+        def reader(*, by_room: bool) -> Callable[[], RequestImport]:
+            other_options = replace(options, by_room=by_room, ignored_rooms=frozenset())
+            return cache(partial(_read_source, source, other_options, previous_rooms))
+
+        if options.by_room:
+            result = replace(result, read_as_booked=reader(by_room=False))
+        if options.ignored_rooms or not options.by_room:
+            result = replace(result, read_by_room=reader(by_room=True))
     if any(section.lacks_rooms for section in sections):
         read_all_rooms = partial(_read_source, source, replace(options, books_all_rooms=True), previous_rooms)
         result = replace(result, read_with_all_rooms=cache(read_all_rooms))

@@ -3,6 +3,7 @@
 import pytest
 
 import aulario
+from tests.api.student_system import FRONT_ENDS, StudentSystem
 from tests.api.writing import booked_classes, row
 from tests.api.writing import writer as writer
 
@@ -22,7 +23,7 @@ def test_ended_term_needs_whole_term(api, writer):
 def test_row_overrides_a_change_by_hand_only_with_replace(api, writer, is_remote):
     [booked] = writer.send_list([row("Art", "Mo 8-10", seats=20)])["sections"]
     api.run("change", booked["transaction_id"], "--seats", 25)
-    rows = [row("Art", "Mo 8-10", seats=22)]
+    rows = [row("Art", "Mo 8-10", seats=28)]
     with aulario.connect(api.url, token=writer.token) if is_remote else aulario.connect(api.directory) as client:
 
         def seats():
@@ -31,7 +32,7 @@ def test_row_overrides_a_change_by_hand_only_with_replace(api, writer, is_remote
         assert (client.import_sections(writer.term, rows).changes["conflicting"], seats()) == (1, [25])
         assert len(client.questions(writer.term)) == 1
         client.import_sections(writer.term, rows, replace=True)
-        assert (seats(), client.questions(writer.term)) == ([22], [])
+        assert (seats(), client.questions(writer.term)) == ([28], [])
 
 
 def test_file_takes_replace_but_not_together_with_keep(api, writer):
@@ -39,7 +40,18 @@ def test_file_takes_replace_but_not_together_with_keep(api, writer):
     text = "Course,Students,Hours\nArt,{},Mo 8-10\n"
     [booked] = writer.call("PUT", path, text.format(20).encode())["sections"]
     api.run("change", booked["transaction_id"], "--seats", 25)
-    changed = text.format(22).encode()
+    changed = text.format(28).encode()
     assert writer.call("PUT", path, changed)["sections"][0]["change"] == "conflicting"
     assert writer.call("PUT", f"{path}&replace=true&keep=true", changed, status=422)["field"] == "replace"
     assert writer.call("PUT", f"{path}&replace=true", changed)["sections"][0]["change"] == "changed"
+
+
+@pytest.mark.parametrize("front_end", FRONT_ENDS)
+@pytest.mark.parametrize("options", [{}, {"keep_rooms": False}])
+def test_new_file_keeps_its_rooms(api, writer, tmp_path, front_end, options):
+    system = StudentSystem(writer, tmp_path / "list.csv")
+    system.file.write_text("Course,Students,Hours,Room\nArt,10,Mo 8-10,A-1\nArt,10,We 8-10,A-2\n")
+    system.send_file(front_end, faculty=1, **options)
+    seq = writer.last_seq()
+    assert system.send_file(front_end, faculty=1) == {"Art": "unchanged"}
+    assert (len(booked_classes(writer)), writer.last_seq()) == (1 if options else 2, seq)

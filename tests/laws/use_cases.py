@@ -75,7 +75,9 @@ class UseCases:
     def import_list(self, rows, columns, options):
         listed = CourseList(rows, columns, options)
         name = ("--list", listed.name) if listed.name else ()
-        words = "import", "list.csv", "--yes", *NEW_VERSION, *name, *options, *JSON
+        # The laws know a list's choice only from its options, whereas the default depends on its bookings.
+        rooms = () if "--keep-rooms" in options else ("--no-keep-rooms",)
+        words = "import", "list.csv", "--yes", *NEW_VERSION, *name, *options, *rooms, *JSON
         return Action(self._named_by(listed), words, listed=listed)
 
     def import_after_crash(self, rows, columns, options, choice):

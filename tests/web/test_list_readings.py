@@ -50,3 +50,17 @@ def test_browser_keeps_rooms_if_their_column_is_still_empty(site, browse, tmp_pa
     with patch.object(ImportJob, "plan", autospec=True, side_effect=ImportJob.plan) as plan:
         preview(browse("/pedir/lista"), f"Course,Section,Hours,{title}\nArt,A,Mo 8-10,\n", term=title)
     assert plan.call_args.args[0].parsed_file.keeps_rooms == keeps_rooms
+
+
+def test_box_is_ticked_as_the_bookings_record(site, browse, tmp_path):
+    open_term(site, "recorded", ROOMS, tmp_path)
+    (tmp_path / "list.csv").write_text(LIST)
+    site.run("import", tmp_path / "list.csv", "--faculty", 1, "--term", "recorded", "--no-keep-rooms", "--yes")
+    page = browse("/pedir/lista")
+    preview(page, LIST, term="recorded")
+    for _ in range(2):
+        assert (page.is_checked("Conservar estas aulas"), page.texts("#counts li")) == (False, ["1 sin cambios"])
+        page.click("Actualizar la vista previa")
+    page.check("Conservar estas aulas")
+    page.click("Actualizar la vista previa")
+    assert (page.is_checked("Conservar estas aulas"), page.count("#counts .changed")) == (True, 1)

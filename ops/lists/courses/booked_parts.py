@@ -33,11 +33,11 @@ def divide_by_room(
     if options.dividing_rooms:  # the caller has chosen the sections
         return [row._replace(rooms=_given_rooms(row.rows, options.dividing_rooms)) for row in rows]
     if options.by_room:
-        return [row._replace(rooms=rooms_of(row.rows)) for row in rows]
+        rows = [row._replace(rooms=rooms_of(row.rows)) if options.is_divided_by_room(row.key) else row for row in rows]
     bookings = options.details.listed_bookings
     for section, positions in _positions_by_section(rows, bookings).items():
         whole = [rows[position] for position in positions]
-        if len(whole) == 1:
+        if len(whole) == 1 or options.is_divided_by_room(section):
             continue
         divided = [row._replace(rooms=rooms_of(row.rows)) for row in whole]
         has_several_rooms = len({row.rooms for row in divided}) > 1 or len(divided[0].rooms) > 1

@@ -51,7 +51,7 @@ class SimultaneousRooms:
             has_single_booking = all(_is_booked_once(meeting, bookings) for meeting in meetings)
             if has_single_booking and not options.books_all_rooms:
                 unchanged_sections.add(section)
-            elif options.keeps_rooms or _has_rooms_at_once(bookings):
+            elif options.keeps_rooms(section) or _has_rooms_at_once(bookings):
                 further_rooms[section] = _further_rooms(meetings)
 
         result = list[ImportedSection]()
@@ -59,7 +59,7 @@ class SimultaneousRooms:
             if row.key in further_rooms:
                 result += self._parts(row, further_rooms[row.key])
             else:
-                result.append(row._replace(lacks_rooms=options.keeps_rooms and row.key in unchanged_sections))
+                result.append(row._replace(lacks_rooms=row.key in unchanged_sections and options.keeps_rooms(row.key)))
         if not further_rooms:
             return result
         self._notes.discard(("equal",), [row.first_row for row in result])

@@ -28,7 +28,7 @@ class ImportCall(msgspec.Struct):
     file: Annotated[bytes, msgspec.Meta(max_length=FILE_MB_MAX * 1_000_000)] = b""
     faculty: int | None = None
     sheets: tuple[str, ...] = ()
-    keep_rooms: bool = False
+    keep_rooms: bool | None = None
     cross_listed: bool = False
     spread: bool = False
     week_numbers: str | None = None

@@ -166,9 +166,10 @@ class ImportReport:
         """Whether keeping the file's rooms would make a difference."""
         if self._preview is not None and any(row.has_other_room for row in self._preview.rows):
             return True
-        rows = zip(self._parsed_file.requests, self.rows, strict=True)
+        file = self._parsed_file
+        rows = zip(file.requests, self.rows, strict=True)
         return any(
-            row.kind == RowKind.NEW and request.transaction_id in self._parsed_file.room_choices
+            row.kind == RowKind.NEW and request.transaction_id in file.room_choices and not file.keeps_rooms_of(request)
             for request, row in rows
         )
 
@@ -275,7 +276,7 @@ class ImportReport:
 
     def _describe_room_problem(self, index: int, row: PreviewRow, rooms: Sequence[str]) -> str:
         request = row.wish
-        keeps_rooms = request.keeps_room or self._parsed_file.keeps_rooms
+        keeps_rooms = request.keeps_room or self._parsed_file.keeps_rooms_of(request)
         is_new = not (row.is_known or row.former or row.conflict or row.is_returning)
         if not (keeps_rooms and is_new):
             return ""

@@ -321,6 +321,7 @@ class ListImport:
             self._changeable_faculties(),
             self.bypasses_faculties,
             keeps_rooms=self.parsed_file.keeps_rooms,
+            ignored_rooms=self.parsed_file.ignored_rooms,
             releasable=self._releasable_ids,
             exported=self.parsed_file.exported,
             roomless_sections=self.parsed_file.roomless_sections,
@@ -366,9 +367,14 @@ class ListImport:
         return frozenset(faculty_id for faculty_id in faculty_ids if may_change_faculty(self.actor, faculty_id))
 
 
-def with_list_choices(parsed_file: RequestImport, *, cross_listed: bool, keep_rooms: bool) -> RequestImport:
-    """Keep the named rooms and then combine all cross-listed sections, if requested."""
-    if keep_rooms:
+def with_list_choices(parsed_file: RequestImport, *, cross_listed: bool, keep_rooms: bool | None) -> RequestImport:
+    """Keep the named rooms and then combine all cross-listed sections, if requested.
+
+    `keep_rooms` is the `by_room` with which the file was read.
+    """
+    if keep_rooms is None:
+        parsed_file = parsed_file.with_default_rooms()
+    elif keep_rooms:
         parsed_file = parsed_file.with_named_rooms()
     return parsed_file.with_combined_sections(parsed_file.combinable_listings) if cross_listed else parsed_file
 

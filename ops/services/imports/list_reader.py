@@ -15,6 +15,7 @@ from ops.lists.request_rows import SECTIONS
 from ops.lists.requests import read_list
 from ops.lists.tables.table_detection import select_tables
 from ops.lists.times.week_numbering import WeekNumbering
+from ops.services.imports.default_rooms import read_with_default_rooms
 from ops.services.imports.log_access import ImportLog
 from ops.services.imports.own_export import OwnExport, find_own_export, read_export_rows
 from ops.services.imports.term_for_import import term_details
@@ -69,9 +70,9 @@ class ListReader(NamedTuple):
         answers: Answers | None = None,
         *,
         cross_listing: bool = True,
-        by_room: bool = False,
+        by_room: bool | None = False,
     ) -> RequestImport:
-        """Read a file. Raises InvalidImportFile."""
+        """Read a file. If `by_room` is None, the bookings decide for each section. Raises InvalidImportFile."""
         source = read_candidate_tables(data) if isinstance(data, bytes) else data
         export = self._find_own_export(source, options, answers or Answers())
         list_options = ListOptions(
@@ -81,12 +82,17 @@ class ListReader(NamedTuple):
             saved_answers=self.saved_answers,
             list_name=self.answers_name,
             cross_listing=cross_listing,
-            by_room=by_room,
             is_own_export=export is not None,
             **options._asdict(),
         )
-        read = partial(read_list, source, list_options, answers)
-        return read() if export is None else replace(export.to_import(read), file_sha256=source.sha256)
+
+        def read_file(by_room: bool, ignored_rooms: frozenset[tuple[int, str]] = frozenset()) -> RequestImport:
+            read = partial(
+                read_list, source, replace(list_options, by_room=by_room, ignored_rooms=ignored_rooms), answers
+            )
+            return read() if export is None else replace(export.to_import(read), file_sha256=source.sha256)
+
+        return read_with_default_rooms(read_file, self.details.room_records) if by_room is None else read_file(by_room)
 
     def _find_own_export(self, source: DecodedFile, options: ReadOptions, answers: Answers) -> OwnExport | None:
         if self.log is None or not any(any(read_export_rows(table)) for table in source.tables):

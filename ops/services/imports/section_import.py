@@ -64,7 +64,7 @@ class SectionsToImport(NamedTuple):
     file: bytes | None = None
     faculty: int | None = None
     sheets: Sequence[str] = ()
-    keep_rooms: bool = False
+    keep_rooms: bool | None = None
     cross_listed: bool = False
     encoding: str | None = None
     spread: bool = False

@@ -14,6 +14,7 @@ from ops.config.time_zone import configured_zone, current_moment
 from ops.lists.list_options import BookedPart, ListedBooking, TermDetails
 from ops.services.imports.booked_rooms import find_booked_rooms
 from ops.services.imports.continuation import continuable_imports
+from ops.services.imports.default_rooms import find_room_records
 from ops.services.imports.edit_history import (
     awaits_division,
     is_answer_void,
@@ -119,6 +120,7 @@ def term_details(
         frozenset(listed_sections),
         frozenset(booked_lists),
         booked_rooms=find_booked_rooms(requests),
+        room_records=find_room_records(requests, list_name),
         stored_names=frozenset(chain(sections, _further_names(history, term, requests))),
         other_lists=dict(other_lists),
         sections_to_divide=frozenset(sections_to_divide),

@@ -9,7 +9,6 @@ from starlette.concurrency import run_in_threadpool
 
 from ops.errors import OperationError
 from ops.lists.request_import import RequestImport
-from ops.lists.tables.columns import ROOM
 from ops.services.imports.bulk_submit import BulkSubmission
 from ops.services.imports.ended_term import TermEnded
 from ops.services.imports.import_preview import PlanningProgress
@@ -37,16 +36,17 @@ _preview_slots = threading.BoundedSemaphore(PREVIEWS_MAX)
 class FileChoices(NamedTuple):
     """Whether to keep a file's rooms, combine its cross-listed sections, and combine those that seem double-booked.
 
+    `keeps_rooms` is None until the user changes its box, so that each section does what its bookings record.
     `books_all_rooms` gives a section its other named rooms, if it was booked in only one.
     """
 
-    keeps_rooms: bool = False
+    keeps_rooms: bool | None = None
     combines_sections: bool = False
     combines_clashes: bool = False
     books_all_rooms: bool = False
 
 
-PRESELECTED_CHOICES: Final = FileChoices(keeps_rooms=True, combines_sections=True)
+PRESELECTED_CHOICES: Final = FileChoices(combines_sections=True)
 
 
 @dataclass(kw_only=True)
@@ -105,20 +105,26 @@ class ImportJob(ListImport):
         return bool(self.file_as_read.named_room_count or self.file_as_read.combinable_listings)
 
     @property
+    def keeps_rooms(self) -> bool:
+        """Whether the box for keeping the file's rooms is ticked."""
+        if self.file_choices.keeps_rooms is None:
+            return any(map(self.parsed_file.keeps_rooms_of, self.parsed_file.requests))
+        return self.file_choices.keeps_rooms
+
+    @property
     def offers_all_rooms(self) -> bool:
         """Whether to show the choice `books_all_rooms`. Once it is made, no section lacks a room any more."""
         choices = self.file_choices
-        return choices.keeps_rooms and (choices.books_all_rooms or self.parsed_file.read_with_all_rooms is not None)
+        return self.keeps_rooms and (choices.books_all_rooms or self.parsed_file.read_with_all_rooms is not None)
 
     def file_with_room_choice(self, choices: FileChoices) -> RequestImport:
         """Return the file with or without its named rooms. The first change of that choice reads the file again."""
         file = self.file_as_read
-        if not choices.keeps_rooms or all(column.field != ROOM for column in file.columns):
+        if choices.keeps_rooms is False:
             return file.without_named_rooms()
-        # If the term has none of the rooms, the page offers no choice, so a note on every row could not be turned off.
-        if not file.named_room_count:
-            return replace(file, keeps_rooms=True, unknown_rooms={})
-        file = file.with_named_rooms()
+        if choices.keeps_rooms:
+            file = replace(file, ignored_rooms=frozenset())
+        file = file.with_default_rooms()
         return file.with_all_rooms() if choices.books_all_rooms else file
 
     def apply_file_choices(self) -> None:

@@ -4,6 +4,7 @@ from collections.abc import Collection
 from typing import NamedTuple
 
 from projections.rooms.domain.questions import Question
+from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.term_bookings import ImportHistory
 
 
@@ -67,6 +68,7 @@ class ListContext(NamedTuple):
     faculty_ids: The faculties whose bookings the sender may change; None for all.
     is_operator: False if the requests go through faculty processes, so that a term's rules apply to them.
     keeps_rooms: Whether the list's rooms are kept, even if no row names one.
+    ignored_rooms: The faculty id and name of the sections to which `keeps_rooms` does not apply.
     releasable: When an import is planned again, the transaction ids of the bookings that its first preview showed as
         missing, or as having a missing member. No other is released.
     exported: If the list is an export of this term, the keys of the bookings that stay as they are. A request with
@@ -88,3 +90,7 @@ class ListContext(NamedTuple):
     roomless_sections: Collection[RoomlessSection] = frozenset()
     books_around_dates: bool = False
     unrelated_classes: Collection[tuple[str, ...]] = frozenset()
+    ignored_rooms: Collection[tuple[int, str]] = frozenset()
+
+    def keeps_rooms_of(self, request: ImportedRequest) -> bool:
+        return request.keeps_room or (self.keeps_rooms and request.section not in self.ignored_rooms)

@@ -72,6 +72,11 @@ class ImportedRequest(NamedTuple):
         return self.classrooms, self.labs
 
     @property
+    def section(self) -> tuple[int, str]:
+        """The faculty id and name of its first section."""
+        return self.faculty_id, self.names[0]
+
+    @property
     def names(self) -> tuple[str, ...]:
         """The name of its section, such as `CHEM 3400 A`, followed by those of cross-listed sections."""
         requirements = self.requirements

@@ -72,7 +72,11 @@ def _parse_release_limit(_context: click.Context, _option: click.Parameter, text
 )
 @click.option("--force", is_flag=True, help="Import a new version that is unlike its list, within the release limit.")
 @click.option("--list", "list_name", type=NAME, metavar="NAME", help="Keep this list apart from the faculty's others.")
-@click.option("--keep-rooms", is_flag=True, help="Give sections the rooms that the file names.")
+@click.option(
+    "--keep-rooms/--no-keep-rooms",
+    default=None,
+    help="Give sections the rooms that the file names (default: yes for a new list, else as before).",
+)
 @click.option("--spread", is_flag=True, help="Give new rows for one date as many classrooms as they need.")
 @click.option("--in-order", is_flag=True, help="Assign rooms row by row, without a plan.")
 @click.option("--ignore-order", is_flag=True, help="Give earlier rows no priority, if more then fit.")

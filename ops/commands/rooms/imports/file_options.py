@@ -27,7 +27,7 @@ class FileOptions(NamedTuple):
     replaces: bool | None
     release_missing: bool
     list_name: str | None
-    keep_rooms: bool
+    keep_rooms: bool | None
     in_order: bool
     ignore_order: bool
     move: bool

@@ -477,7 +477,7 @@ def _print_preview(
         if parsed_file.has_hours and parsed_file.requests:
             print_room_plan(report, preview)
     print_combined_sections(report.newly_combined_classes)
-    print_import_suggestions(parsed_file, offers_rooms=not options.keep_rooms and report.would_keeping_rooms_matter)
+    print_import_suggestions(parsed_file, offers_rooms=options.keep_rooms is None and report.would_keeping_rooms_matter)
     lists_unclear_rows = options.show_all or len(parsed_file.skipped_rows) <= _LISTED_UNCLEAR_ROWS_MAX
     if not lists_unclear_rows:
         echo(f"{len(parsed_file.skipped_rows)} rows left out, for the reasons below; --show-all lists them")

@@ -50,7 +50,10 @@ class ImportParameters(Input):
     plan: Annotated[bool, Meta(description="Only preview the results.")] = False
     faculty: Annotated[int | None, Meta(description="The faculty of a file's rows that name none.")] = None
     sheet: list[str] = []  # noqa: RUF012 - msgspec copies it
-    keep_rooms: Annotated[bool, Meta(description="Give sections the rooms that a file names.")] = False
+    keep_rooms: Annotated[
+        bool | None,
+        Meta(description="Give sections the rooms that a file names. Default: true for a new list, else as before."),
+    ] = None
     cross_listed: Annotated[bool, Meta(description="Give a file's sections that are taught together one room.")] = False
     spread: Annotated[bool, Meta(description="Give new rows for one date as many classrooms as they need.")] = False
     week_numbers: Annotated[

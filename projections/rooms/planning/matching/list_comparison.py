@@ -416,7 +416,7 @@ class ListComparison:
     def _build_list_rows(self, requests: Sequence[ImportedRequest]) -> Iterator[ListRow]:
         for index, request in enumerate(requests):
             if (requirements := request.fit) is not None and requirements.hours:
-                rooms_kept = KEPT if request.keeps_room or self._context.keeps_rooms else NOT_KEPT
+                rooms_kept = KEPT if self._context.keeps_rooms_of(request) else NOT_KEPT
                 # The requests of an earlier preview have their rows' values in their origin.
                 origin = Origin.from_stored(requirements.origin) or Origin.of(requirements)._replace(
                     members=request.members,

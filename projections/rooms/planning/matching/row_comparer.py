@@ -255,7 +255,7 @@ class RowComparer:
         if not (edited := self._find_edits_to_inherit(earlier)):
             # If the row names no room, or one that is taken, the rest of the timetable should not change either.
             rooms = {room for booking in earlier if booking.origin.has_kept_rooms for room in booking.outcome.positions}
-            is_clear = len(rooms) == 1 and (self._context.keeps_rooms or row.request.keeps_room)
+            is_clear = len(rooms) == 1 and self._context.keeps_rooms_of(row.request)
             return RowComparison(request, former_room=self._term.catalog.ids[min(rooms)] if is_clear else "")
         return self._inherit_edits(row, request, edited)
 

@@ -26,9 +26,9 @@ def section(monday, thursday, **fields):
     return [row | {"hours": "Mo 8-10", "room": monday}, row | {"hours": "Th 8-10", "room": thursday}]
 
 
-def send(rows):
+def send(rows, **options):
     caller = Caller(None)
-    sections = SectionsToImport(TERM, msgspec.convert(rows, list[section_list_parser.Section]))
+    sections = SectionsToImport(TERM, msgspec.convert(rows, list[section_list_parser.Section]), **options)
     with caller.sender.for_list({1}) as sender:
         result = import_sections(LocalImportLog(caller.log), caller.config, lambda: caller.actor, sections, sender)
     assert not result.missing
@@ -82,7 +82,9 @@ def test_whole_section_stays_whole_until_a_row_names_another_room(campus):
     monday, thursday = send(rows)
     assert (campus.history.seq, monday.rooms, thursday.notes) == (seq, ["Medium"], [])
     assert "not booked in Small" in monday.notes[0]
-    assert rooms(send(section("Small", "Large"))) == ["Small", "Large"]
+    conflicting = send(section("Small", "Large"))
+    assert (rooms(conflicting), conflicting[0].change) == (["Medium", "Medium"], "conflicting")
+    assert rooms(send(section("Small", "Large"), replace=True)) == ["Small", "Large"]
 
 
 @pytest.mark.parametrize("change", [{"seats": 12}, {"program": "LAW"}, {"program": "Civil Law"}, {"weeks": "1-5"}])

@@ -58,7 +58,7 @@ def test_rows_without_a_faculty_find_the_bookings_of_several_faculties(office):
 def test_section_keeps_its_one_booking_beside_sections_with_kept_rooms(office):
     art = ranged("Art", "Mo 8-10", room="Medium") + ranged("Art", "We 8-10", room="Large")
     law = ranged("Law", "Tu 8-10", room="Medium") + ranged("Law", "Th 8-10", room="Large")
-    office.send(art)
+    office.send(art, "--no-keep-rooms")
     office.send(law, "--keep-rooms")
     assert results(HEADER + art + law) == [("Small", ""), ("Small", ""), ("Medium", ""), ("Large", "")]
 

@@ -80,10 +80,10 @@ def test_earlier_row_gets_a_contested_room(office):
     assert (rooms(office), rooms(office, "Law")) == (["Large", "Small"], ["Medium"])
 
 
-def test_without_the_option_one_room_is_booked_with_one_warning(office):
-    output = warnings(SMALL + MEDIUM)
+def test_list_that_ignores_its_rooms_books_one_with_one_warning(office):
+    output = warnings(SMALL + MEDIUM, "--no-keep-rooms")
     assert output.count("line 3:") == 1 and "and pass --keep-rooms" in output
-    assert office.send(SMALL + MEDIUM) == ["new"]
+    assert office.send(SMALL + MEDIUM, "--no-keep-rooms") == ["new"]
     office.send(SMALL + MEDIUM, *KEEP)
     assert rooms(office) == BOTH
 

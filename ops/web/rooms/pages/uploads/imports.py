@@ -251,7 +251,7 @@ class _ImportPages:
             unapplied_choices = FormData([*parse_qsl(str(form.get("pendientes", "")))])  # see columns.js
             if unapplied_choices.get("vista") == str(earlier.version):
                 job.options = _read_options(job.options, unapplied_choices, person)
-                job.file_choices = _read_file_choices(job.file_choices, unapplied_choices)
+                job.file_choices = _read_file_choices(job, job.file_choices, unapplied_choices)
         await run_in_threadpool(job.apply_file_choices)
         if parsed_file.requests and not parsed_file.problems:
             await job.refresh_preview(actor_of(person))
@@ -367,7 +367,7 @@ class _ImportPages:
             return await self._read_as_other_list(request, job.review, str(fields["otra_lista"]))
         if job.review and _changes_reading(fields, job.review):
             return await self._read_file_again(request, job.review, fields)
-        choices = _read_file_choices(job.file_choices if "vista" in fields else FileChoices(), fields)
+        choices = _read_file_choices(job, job.file_choices if "vista" in fields else FileChoices(), fields)
         if choices != job.file_choices:  # a second reading must not block the event loop
             await run_in_threadpool(job.file_with_room_choice, choices)
         await job.wait_for_preview()
@@ -471,7 +471,7 @@ def _apply_preview_form_choices(job: ImportJob, fields: FormData, person: Signed
     job.options = _read_options(old_options, fields, person)
     if BUTTON_FIELD in fields:
         apply_answer(job, str(fields[BUTTON_FIELD]), person.actor)
-    choices = _read_file_choices(old_choices, fields)
+    choices = _read_file_choices(job, old_choices, fields)
     if choices != job.file_choices:
         job.file_choices = choices
         job.apply_file_choices()
@@ -507,8 +507,9 @@ def _read_options(options: ImportOptions, fields: FormData, person: SignedInUser
     return options
 
 
-def _read_file_choices(choices: FileChoices, fields: FormData) -> FileChoices:
-    keeps_rooms = fields.get("aulas") == "conservar"
+def _read_file_choices(job: ImportJob, choices: FileChoices, fields: FormData) -> FileChoices:
+    is_ticked = fields.get("aulas") == "conservar"
+    keeps_rooms = None if job.file_choices.keeps_rooms is None and is_ticked == job.keeps_rooms else is_ticked
     combines = fields.get("juntos") == "1"
     if _has_boxes(fields, "elegidas"):
         return FileChoices(keeps_rooms, combines, "choques" in fields, "todas_aulas" in fields)

@@ -246,7 +246,7 @@ def test_class_moves_to_a_room_that_is_named_later_unless_it_was_moved_by_hand()
 
 def test_class_moves_only_if_both_imports_keep_rooms():
     rows = ["1,Art,01,20,Mo 8-10,Large"]
-    send(rows)
+    send(rows, "--no-keep-rooms")
     assert changes(rows, KEEP) == ["unchanged"]
     assert_settled(rows, KEEP)
     assert week() == ["Art Mon Small"]
