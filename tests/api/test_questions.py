@@ -134,3 +134,24 @@ def test_python_client_lists_and_answers(api, asked, client):
     with pytest.raises(aulario.InvalidArgument, match="unknown"):
         client.questions("unknown")
     assert asked.asked_sections() == ["Chemistry 1", "Drama 1"]
+
+
+@pytest.mark.parametrize("principals", [("faculty:2", "program:2/*"), ("program:2/*",)])
+def test_unclear_row_is_listed_for_its_faculty_until_its_list_settles_it(api, changed, principals):
+    token = api.token(*principals)
+
+    def send(hours):
+        rows = [{"program": "Ethics", "hours": hours}, {"program": "French", "hours": "Mo 16-18"}]
+        body = {"sections": [row | {"faculty": 2, "seats": 20} for row in rows]}
+        assert api.call("PUT", f"/terms/{changed.name}/sections?list=evening", body, token=token).status == 200
+
+    def left_out(reader):
+        return api.call("GET", f"/questions?term={changed.name}", token=reader).json["left_out"]
+
+    send("We 1-3")
+    [entry] = left_out(token)
+    assert (entry["faculty"], entry["list"], entry["name"]) == (2, "evening", "Ethics")
+    assert "write 13-15" in entry["reason"]
+    assert left_out(api.token("faculty:1")) == []
+    send("We 13-15")
+    assert left_out(token) == []
