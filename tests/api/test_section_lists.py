@@ -133,8 +133,8 @@ def test_changed_rows_amend_their_requests_and_only_absent_sections_are_missing(
             },
         ]
     events = writer.events_after(before)
-    assert [event["type"] for event in events] == ["ImportStarted", "Corrected", "Corrected"]
-    assert events[-1]["body"]["reason"] == ROW_NOT_APPLIED
+    assert [event["type"] for event in events] == ["ImportStarted", "Corrected", "Corrected", "RowsLeftOut"]
+    assert events[-2]["body"]["reason"] == ROW_NOT_APPLIED
 
     [added] = writer.send_list([row("Chemistry", "We 14-16")], "?keep=true", token=program_token)["sections"]
     assert added["status"] == "ACCEPTED" and added["transaction_id"] != first[2]["transaction_id"]

@@ -46,7 +46,7 @@ OF_LECTURER = {
 }
 OF_STAFF = markers(
     "colleague substitute leave instructor contact list reinstated draft closure formeranswer sis sign bound value "
-    "recipient deferred erased erasedname"
+    "recipient deferred erased erasedname leftlist leftname lefttimes leftcell"
 )
 EVERYTHING = PUBLISHED.union(OF_STAFF, *NOTES_TO_FACULTY.values(), *OF_LECTURER.values())
 

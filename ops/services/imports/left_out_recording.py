@@ -44,13 +44,12 @@ def changed_left_out_records(
         if row.faculty_id not in allowed_ids:
             row = row._replace(faculty_id=holder_id if len(faculty_ids) == 1 else 0)
         rows_by_faculty[holder_id].append(row)
-    takes_over_unnamed_list = any(change.field == LIST for row in preview.rows for change in row.changes)
+    former_names = {change.before for row in preview.rows for change in row.changes if change.field == LIST}
     records = []
     for faculty_id in sorted(faculty_ids):
         empty = RowsLeftOut(term, faculty_id, preview.options.list_name, is_own_export=parsed_file.exported is not None)
         records.append(_with_rows(empty, rows_by_faculty[faculty_id]))
-        if takes_over_unnamed_list:
-            records.append(empty._replace(list_name=""))
+        records += [empty._replace(list_name=name) for name in sorted(former_names)]  # the list is getting a name
     logged = current_left_out_rows(history, term)
     return [record for record in records if logged.get(list_key(record)) != (record if record.rows else None)]
 
