@@ -99,6 +99,8 @@ class BulkSubmission:
         self.repeated_import_id = ""
         """If `start` found nothing to send, the id of the recent import of the same list, if there is one."""
         self._attribution: Attribution | None = None
+        self._start_seq = 0
+        self._has_changes = False
         self._unanswered_count = 0
         self._change_receipts: list[Receipt | None] = []
         self.mismatches: list[PreviewMismatch] = []
@@ -179,6 +181,15 @@ class BulkSubmission:
         return self.import_id in self.preview.continuable.values()
 
     @property
+    def undoable_id(self) -> str:
+        """`import_id` once this or an earlier attempt has logged a request or a change, and otherwise empty."""
+        return self.import_id if self._has_changes or self.is_continued else ""
+
+    def _note_change(self, receipt: Receipt | None) -> None:
+        # The reply to a repeated request names its original event.
+        self._has_changes |= receipt is not None and receipt.seq > self._start_seq
+
+    @property
     def is_complete(self) -> bool:
         return not (self.is_halted or self.unresolved_requests)
 
@@ -229,7 +240,8 @@ class BulkSubmission:
             raise refusal_error("start the import", answer)
         self.import_id = start.import_id
         self._attribution = Attribution(import_id=start.import_id)
-        return self.last_seq
+        self._start_seq = self.last_seq
+        return self._start_seq
 
     def save_answers(self) -> None:
         """Log the answers for later lists, unless only programs' keys are on this machine. Raise like `send`."""
@@ -303,7 +315,7 @@ class BulkSubmission:
             reason=ROW_NOT_APPLIED,
             since=self._first_day,
         )
-        return not isinstance(self._ask_primary(correction_request(command), principal), Res)
+        return not isinstance(self._ask_primary(correction_request(command), principal, is_change=False), Res)
 
     def record_left_out_rows(self, records: Iterable[RowsLeftOut]) -> None:
         """Log the rows for *Today*, unless only programs' keys are on this machine. Raise like `send`."""
@@ -327,13 +339,17 @@ class BulkSubmission:
     def _principal_for_faculty(self, faculty_id: int) -> Principal:
         return self._operator_principal or principals.faculty(faculty_id)
 
-    def _ask_primary(self, request: RegistrarRequest, principal: Principal) -> RegistrarAnswer:
+    def _ask_primary(
+        self, request: RegistrarRequest, principal: Principal, *, is_change: bool = True
+    ) -> RegistrarAnswer:
         """Send a command to the servers and return the reply. Raise OperationError if there is none, or KeysError."""
         answer = self._sender.send(request._replace(attribution=self._attribution), principal)
         _require_accepted_import(answer)
         if isinstance(answer, Res) and is_unanswered(answer):
             raise ImportInterrupted(str(answer.reason), UNREACHABLE)
         self._change_receipts.append(answer.receipt)
+        if is_change and not isinstance(request, DirectoryRequest):
+            self._note_change(answer.receipt)
         return answer
 
     def _withdraw_unfinished(self) -> bool:
@@ -539,6 +555,7 @@ class BulkSubmission:
             raise OperationError(f"{response.reason}", UNREACHABLE)
         _require_accepted_import(response)
         self._unanswered_count = self._unanswered_count + 1 if _is_unresolved(response) else 0
+        self._note_change(response.receipt)
         if response.transaction_id not in self._requests:  # a part of a replacement that stands for no row
             self._change_receipts.append(response.receipt)
             return True

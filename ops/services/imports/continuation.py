@@ -11,6 +11,7 @@ from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.planning.imported_request import CALENDAR_DATES, ImportedRequest
+from projections.rooms.queries.import_changes import imports_with_changes
 
 CONTINUATION_LIMIT: Final = timedelta(hours=12)
 """Long enough for any retry, and short enough that each nightly list is an import of its own."""
@@ -53,12 +54,13 @@ def export_digest(file_sha256: str, options: ImportOptions) -> str:
 
 
 def continuable_imports(history: RequestHistory, term: str, now: Moment) -> dict[str, str]:
-    """Return the ids, by digest, of a term's recent imports that were neither superseded nor undone."""
+    """Return the ids, by digest, of a term's recent imports with changes that were neither superseded nor undone."""
     directory = history.directory
     import_ids = {import_id for (name, _), import_id in directory.latest_imports.items() if name == term}
     import_ids -= directory.superseded_imports.keys()
     if import_ids:
         import_ids -= {attribution.undone_import_id for _, attribution in history.attributed_events()}
+        import_ids = imports_with_changes(history, import_ids)
     first_starts = {}
     for seq in history.event_seqs(types=[ImportStarted.__name__]) if import_ids else ():  # newest first
         summary = history.event_summary(seq)

@@ -161,7 +161,7 @@ def build_import_result(
     changes[RowKind.MISSING] = len(missing) + len(members)
     missing += [_build_missing_section(booking, is_imported=False, is_released=False) for booking in preview.unlisted]
     counts: dict[str, int] = dict(Counter(entry.status for entry in entries))
-    import_id = (submission.import_id or submission.repeated_import_id) if submission else ""
+    import_id = (submission.undoable_id or submission.repeated_import_id) if submission else ""
     is_repeated = bool(submission and submission.repeated_import_id)
     return ImportResult(counts, missing, entries, changes, import_id or None, warning, notes, members, is_repeated)
 

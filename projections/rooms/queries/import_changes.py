@@ -1,6 +1,6 @@
 """Find what an import changed, and what would reverse each change."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from enum import StrEnum
 from typing import NamedTuple
 
@@ -114,11 +114,36 @@ def import_of_event(history: RequestHistory, seq: int) -> str | None:
 def last_import(history: RequestHistory) -> str | None:
     """Return the id of the latest import that requested or changed anything, or None."""
     for seq, attribution in reversed(list(history.attributed_events())):
-        is_list = _is_list_import(attribution.import_id)
-        is_change = is_list and ((note := history.event_summary(seq)) is None or note.type == "Corrected")
-        if is_change and not is_question_event(history, seq):
+        if _is_list_import(attribution.import_id) and _is_change(history, seq):
             return attribution.import_id
     return None
+
+
+def imports_with_changes(history: RequestHistory, import_ids: Collection[str]) -> set[str]:
+    """Return those of these imports that requested or changed anything. A question alone is no change."""
+    found = set[str]()
+    for seq, attribution in history.attributed_events():
+        import_id = attribution.import_id
+        if import_id in import_ids and import_id not in found and _is_change(history, seq):
+            found.add(import_id)
+    return found
+
+
+def _is_change(history: RequestHistory, seq: int) -> bool:
+    return bool(history.rows_at(seq)) and not is_question_event(history, seq)
+
+
+def was_followed_by_empty_import(history: RequestHistory, import_id: str) -> bool:
+    """Return whether the list that was started last is not this import, and has requested and changed nothing."""
+    for seq in history.event_seqs(types=["ImportStarted"]):  # newest first
+        summary, attribution = history.event_summary(seq), history.attribution(seq)
+        assert summary is not None, "the start of an import concerns no request"
+        started_id = dict(summary.body)["import_id"]
+        is_undo = attribution is not None and bool(attribution.undone_import_id)
+        if _is_list_import(started_id) and not is_undo:
+            # Imports for different faculties can run at the same time, so a later start may have changes too.
+            return started_id != import_id and not imports_with_changes(history, [started_id])
+    return False
 
 
 def import_changes(

@@ -426,9 +426,9 @@ def _send_import_and_report(job: _TerminalImport, sender: Sender, cluster: Clust
 def _print_undo_command(submission: BulkSubmission, cluster: ClusterOptions) -> None:
     if submission.repeated_import_id:
         echo(f"this list was already imported as {submission.repeated_import_id}", err=True)
-    elif submission.import_id:
+    elif submission.undoable_id:
         subject = "this run and the earlier import of the same list" if submission.is_continued else "this import"
-        undo_command = pasteable_command("undo-import", [submission.import_id], cluster.cluster_flag)
+        undo_command = pasteable_command("undo-import", [submission.undoable_id], cluster.cluster_flag)
         echo(f"to undo {subject}: {undo_command}", err=True)
 
 

@@ -31,11 +31,13 @@ from ops.text.actors import person_in_words
 from ops.text.formatting import format_count, format_timestamp, printable_text
 from ops.text.import_undo import import_change_in_words, kept_meetings_in_words
 from ops.text.output_formats import JSON, TABLE
+from projections.rooms.domain.attribution import is_room_batch
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.import_changes import (
     ImportChange,
-    ImportChanges,
+    was_followed_by_empty_import,
 )
+from projections.rooms.queries.import_index import ImportIndex
 
 
 @click.command("undo-import")
@@ -57,9 +59,11 @@ def undo_import(
 ) -> None:
     """Undo an import: withdraw its new bookings, reverse its changes and reinstate the bookings that it released.
 
-    IMPORT is the import's id or the number of any of its events; the default is the latest import. A booking that was
-    changed since, or whose former room is not free, is listed and left alone. Meetings that have ended since the
-    import stay as they were. Repeat the command if it is interrupted.
+    IMPORT is the import's id or the number of any of its events; the default is the latest import. If that import is
+    already undone, or changed nothing, the command only prints how to undo the one before it.
+
+    A booking that was changed since, or whose former room is not free, is listed and left alone. Meetings that have
+    ended since the import stay as they were. Repeat the command if it is interrupted.
 
     Exit status 0 if everything is undone, 1 if a booking is left alone or the import cannot be undone, 3 if no primary
     was reached.
@@ -73,7 +77,11 @@ def undo_import(
     actor = Actor.with_key(principal)
     preview = preview_undo(log, actor, int(which) if which and which.isdecimal() else which, whole_term=is_whole_term)
     imported, plan = preview.imported, preview.plan
-    echo(printable_text(_describe_import(imported, local_log(cluster).current())), err=True)
+    history = local_log(cluster).current()
+    if which is None and plan.has_changes and was_followed_by_empty_import(history, imported.import_id):
+        advice = _undo_advice(history, imported.import_id, imported.term, imported.first_seq, cluster)
+        raise OperationError(f"the latest import changed nothing, so nothing was undone; {advice}", REFUSED)
+    echo(printable_text(_describe_import(history, imported.import_id, imported.term, imported.first_seq)), err=True)
     changes = plan.all_changes()
     if kept := kept_meetings_in_words(changes, ENGLISH):
         echo(f"note: {kept} --whole-term would change them too.", err=True)
@@ -81,8 +89,10 @@ def undo_import(
         echo(f"note: {ENGLISH('import_undo.questions')}", err=True)
     if is_dry_run or not (yes and plan.has_changes):
         _print_changes(changes, output)
-    if is_dry_run or not plan.has_changes:
-        echo("DRY RUN: nothing was changed" if plan.has_changes else "nothing is left that can be undone", err=True)
+    if not plan.has_changes:
+        _explain_nothing_to_undo(history, imported.import_id, cluster)
+    elif is_dry_run:
+        echo("DRY RUN: nothing was changed", err=True)
     else:
         if not yes and not sys.stdin.isatty():
             raise OperationError("nothing was changed; add --yes to undo the import", USAGE)
@@ -106,10 +116,32 @@ def undo_import(
     raise click.exceptions.Exit(REFUSED if any(change.obstacle for change in changes) else OK)
 
 
-def _describe_import(imported: ImportChanges, history: RequestHistory) -> str:
-    person = person_in_words(history, imported.first_seq, ENGLISH)
-    moment = format_timestamp(history.ts_us(imported.first_seq))
-    return f"import {imported.import_id} into term {imported.term}, {moment}" + (f", by {person}" if person else "")
+def _describe_import(history: RequestHistory, import_id: str, term: str, first_seq: int) -> str:
+    person = person_in_words(history, first_seq, ENGLISH)
+    moment = format_timestamp(history.ts_us(first_seq))
+    return f"import {import_id} into term {term}, {moment}" + (f", by {person}" if person else "")
+
+
+def _undo_advice(history: RequestHistory, import_id: str, term: str, first_seq: int, cluster: ClusterOptions) -> str:
+    command = pasteable_command("undo-import", [import_id], cluster.cluster_flag)
+    return printable_text(
+        f"to undo the earlier {_describe_import(history, import_id, term, first_seq)}, run: {command}"
+    )
+
+
+def _explain_nothing_to_undo(history: RequestHistory, import_id: str, cluster: ClusterOptions) -> None:
+    """Name the earlier import instead of undoing it, because the user may only be repeating an interrupted undo."""
+    imports = ImportIndex(history).imports()
+    own = next(each for each in imports if each.id == import_id)
+    if not own.undone_seq:
+        echo("nothing is left that can be undone", err=True)
+        return
+    moment = format_timestamp(history.ts_us(own.undone_seq))
+    echo(f"this import was already undone on {moment}; nothing was changed now", err=True)
+    for earlier in imports[imports.index(own) + 1 :]:
+        if earlier.term == own.term and not earlier.undone_seq and not is_room_batch(earlier.id):
+            echo(_undo_advice(history, earlier.id, earlier.term, earlier.first_seq, cluster), err=True)
+            return
 
 
 def _print_changes(changes: Sequence[ImportChange], output: str) -> None:
