@@ -111,7 +111,7 @@ def open_announcements(history: RequestHistory, bookings: Iterable[Booking]) -> 
 
 
 def _is_announcement(booking: Booking) -> bool:
-    return booking.state == DENIED and bool(booking.requirements.origin) and not booking.dismissed_seq
+    return booking.state == DENIED and booking.requirements.has_list_row and not booking.dismissed_seq
 
 
 def is_short_booking(booking: Booking) -> bool:

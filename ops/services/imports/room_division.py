@@ -116,7 +116,7 @@ def _named_rooms(booking: Booking, origin: Origin) -> frozenset[str] | None:
         return frozenset([origin.room])
     # Several rooms are recorded only as the first request's preferences, of which it has a limited number.
     preferences = booking.requirements.wishes
-    if not booking.requirements.origin or len(preferences) == LABELS_ASKED_MAX:
+    if not booking.requirements.has_list_row or len(preferences) == LABELS_ASKED_MAX:
         return None
     # If it has none, an earlier list may still have named rooms. That doubt matters only if there is a move to lose.
     is_moved = booking.rooms != booking.proposed_rooms

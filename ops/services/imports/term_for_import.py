@@ -29,9 +29,9 @@ from ops.text.reasons import HOURS_CHANGED, IMPORT_UNDONE, ROW_CHANGED, ROW_MISS
 from projections.rooms.commands import Reserve
 from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.meeting_times import Hours
-from projections.rooms.domain.origin import Origin
+from projections.rooms.domain.origin import Origin, origin_of_answer
 from projections.rooms.domain.periods import Times
-from projections.rooms.domain.requirements import ANY, Requirements, section_name
+from projections.rooms.domain.requirements import ANY, NamedTexts, Requirements, section_name
 from projections.rooms.domain.series import occurrence_of
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.events import OVER_CAPACITY
@@ -143,7 +143,7 @@ def _lists_without_origins(history: RequestHistory, term: str) -> set[tuple[int,
     """Return the `booked_lists` of plain rows without times, and of imports by releases that recorded no origin."""
     lists = set()
     for booking in history.bookings(term, [CONFIRMED]):
-        if not booking.requirements.origin:
+        if not booking.requirements.has_list_row:
             attribution = history.attribution(booking.number)
             if attribution is None or attribution.import_id:
                 lists.add((booking.faculty_id, is_short_event(booking.requirements)))
@@ -191,18 +191,23 @@ def inherit_denied_row_origin[RoomRequest: (ProgramRequest, Reserve)](
 ) -> RoomRequest:
     """Give a request that repeats the denied or released request `number` by hand the origin of its row, if any.
 
-    The next import then finds the row's booking, and treats the differences as changes made by hand.
+    The next import then finds the row's booking, and treats the differences as changes made by hand. Without a row, the
+    request only records which denial it answers, because its section may have several.
     """
     requirements: Requirements = request.fit or ANY
     denial = history.find_booking(number)
-    origin = None
+    stored_origin: NamedTexts = ()
     if denial is not None and denial.state in (DENIED, RELEASED) and denial.term.name == request.term:
         names = section_name(request.program, requirements.group), *requirements.also
         origin = _origin_of_unbooked_row(history, denial, (faculty_id, names))
+        if origin is not None:
+            stored_origin = origin.to_stored()
+        elif denial.state == DENIED and (denial.faculty_id, denial.registered_names) == (faculty_id, names):
+            stored_origin = origin_of_answer(number)
         if origin and request.fit and not requirements.accounts:
             instructors = RowInstructors(denial.calendar, requirements.since)
             request = request._replace(fit=instructors.inherit(requirements, [denial.requirements]))
-    return request._replace(fit=request.fit and request.fit._replace(origin=origin.to_stored() if origin else ()))
+    return request._replace(fit=request.fit and request.fit._replace(origin=stored_origin))
 
 
 def is_row_unbooked(history: RequestHistory, booking: Booking) -> bool:
@@ -254,7 +259,7 @@ def read_import_history(history: RequestHistory, term: str) -> ImportHistory:
             undone.add(booking.answered_seq)
     revised = history.revised_bookings(term)
     for booking in revised:
-        if not booking.requirements.origin and (requirements := _imported_requirements(booking)) is not None:
+        if not booking.requirements.has_list_row and (requirements := _imported_requirements(booking)) is not None:
             amended[booking.answered_seq] = requirements
     room_sources = read_room_sources(history, term)
     moved = {seq for seq, sources in room_sources.items() if sources.by_hand}
@@ -316,7 +321,7 @@ def _imported_requirements(booking: Booking) -> Requirements | None:
     for step in map(booking.step_at, booking.revision_seqs):
         if step.reason in (ROW_CHANGED, IMPORT_UNDONE):
             old, new = step.before.requirements, step.after.requirements
-            if new.origin:  # the request has none now, so this import was undone
+            if new.has_list_row:  # the request has none now, so this import was undone
                 continue
             changes = {name: value for name, value in new._asdict().items() if value != getattr(old, name)}
             imported = (imported or booking.at(0).requirements)._replace(**changes)

@@ -114,7 +114,7 @@ def prefilled_form_url(booking: Booking, requirements: Requirements) -> str:
     params |= {"puestos": seats or "", "necesita": ", ".join(needs), "prefiere": ", ".join(wishes)}
     params |= {"cuando": ", ".join(hour_texts(hours)), "semanas": ", ".join(week_texts(weeks)), "grupo": group}
     params |= {"tambien": "\t".join(requirements.also), "desde": requirements.first, "hasta": requirements.last}
-    params |= {"repite": booking.number if requirements.origin else ""}
+    params |= {"repite": booking.number if requirements.has_list_row or booking.state == DENIED else ""}
     params |= {"detalles_de": booking.number if requirements.details else ""}
     if requirements.dates:
         params |= {"cuando": ", ".join(map(dated_span_text, requirements.dates)), "semanas": ""}

@@ -168,6 +168,16 @@ class Origin(NamedTuple):
             return None
 
 
+def origin_of_answer(denial_number: int) -> NamedTexts:
+    """Return the stored origin of a request that answers a denial, but stands for no row."""
+    return (("replaces", str(denial_number)),)
+
+
+def replaced_seqs(origin: NamedTexts) -> list[int]:
+    """Return `Origin.replaces` of a stored origin, also of an `origin_of_answer`."""
+    return [int(seq) for seq in dict(origin).get("replaces", "").split() if seq.isdecimal()]
+
+
 def question_texts(origin: NamedTexts) -> NamedTexts:
     """Return the part of a stored origin that holds a question and its answer."""
     return tuple(pair for pair in origin if pair[0] in QUESTION_KEYS)

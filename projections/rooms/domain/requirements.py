@@ -70,7 +70,8 @@ class Requirements(NamedTuple):
     - `first`, `last`: the series' own first and last day
     - `dates`: meetings given by date; in a series, those that were moved to another time
     - `term_start`: in a term without dates, the day from which the sender counted weeks
-    - `origin`: the key and values of the list row that made the request; the servers only store it
+    - `origin`: the key and values of the list row that made the request; the servers only store it. Without a row,
+      it can name the denial that the request answers
     - `accounts`: the instructors' accounts, sorted, without those who were replaced. They never affect allocation,
       and only staff may see them
     - `assignments`: the periods of each instructor who does not teach all meetings, or was replaced (`instructors`)
@@ -157,6 +158,11 @@ class Requirements(NamedTuple):
         """
         flat_fields = self.seats, self.needs, self.wishes, self.hours, self.group, self.weeks, self.also
         return (*flat_fields, self.first, self.last, self.dates)
+
+    @property
+    def has_list_row(self) -> bool:
+        """Whether `origin` describes a row of a list, and does not merely name a denial."""
+        return any(key != "replaces" for key, _ in self.origin)
 
     @property
     def times(self) -> Hours:

@@ -99,10 +99,10 @@ class HistoryLookups(RoomOccupants):
             first = min(booking.row for booking in bookings)
             yield from (self.booking(row) for row, index in enumerate(self.wish[first:], first) if index in indexes)
 
-    def has_origin(self, seq: int) -> bool:
+    def has_list_row(self, seq: int) -> bool:
         """Return whether the request of event `seq` stands for a row of a list."""
         requirements = self.parameters_of(self.subjects[seq - 1]).fit
-        return requirements is not None and bool(requirements.origin)
+        return requirements is not None and requirements.has_list_row
 
     def rules(self, term: str, at: int | None = None) -> TermRules | None:
         """Return a term's rules, or None if it has none."""

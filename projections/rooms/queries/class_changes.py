@@ -104,7 +104,7 @@ class ChangedClasses:
         for booking in chain(namesakes(history, denials), history.successors_of(released)):
             if 0 < booking.answered_seq <= self._last_seq:
                 self._join([booking, *self._related(booking)])
-        changes = []
+        changes = list[ClassChange]()
         views = defaultdict[tuple[str, str], list[BookingStep]](list)
         for bookings, steps in self._classes():
             for comparison in _comparisons(history, bookings, steps, now, added_rows):

@@ -9,6 +9,7 @@ from typing import Final
 from es.name_validation import fold_for_search
 from projections.rooms.domain.ended_meetings import meetings_ending_in, times_between
 from projections.rooms.domain.moment import Moment
+from projections.rooms.domain.origin import replaced_seqs
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.booking import Booking
@@ -34,6 +35,7 @@ class DenialTrace:
         self.replacements: dict[int, Booking] = {}
         self.successors = defaultdict[int, list[Booking]](list)
         self._denials: list[Booking] = []
+        self._keys_by_denial: dict[int, tuple[object, ...]] = {}
         self._unreplaced = defaultdict[tuple[object, ...], list[Booking]](list)
         self._undone = defaultdict[tuple[object, ...], list[Booking]](list)
         for booking in requests:
@@ -57,15 +59,20 @@ class DenialTrace:
         requirements, origin = original.requirements, original.origin
         # A later request for a list of dates leaves out those that are over, so only the last week counts.
         weeks = requirements.weeks
-        if weeks and requirements.dates and not requirements.origin:
+        if weeks and requirements.dates and not requirements.has_list_row:
             weeks = 1 << (weeks.bit_length() - 1)
         keys = [
             (section, weeks, original.parameters.classrooms > 0 or not original.room_count)
             for section in section_keys(booking)
         ]
-        numbers = set(origin.replaces if origin else ())
-        for key in denials.keys() & keys:
-            replaced = _replaced_denials(denials[key], original)
+        numbers = set(replaced_seqs(requirements.origin))
+        # A request by hand that names its denial replaces no other, whatever its times.
+        answered = self._latest_attempts(numbers) if origin is None or origin.room_counts else []
+        for key in [self._keys_by_denial[number] for number in answered] or denials.keys() & keys:
+            if answered:
+                replaced: Sequence[Booking] = [denial for denial in denials[key] if denial.number in answered]
+            else:
+                replaced = _replaced_denials(denials[key], original)
             numbers.update(denial.number for denial in replaced)
             denials[key] = [denial for denial in denials[key] if is_undone or denial not in replaced]
         # A row that returns may ask for the past meetings that its undone denial has kept.
@@ -76,10 +83,21 @@ class DenialTrace:
             self.replacements |= dict.fromkeys(numbers, booking)
             if booking.state == DENIED:
                 denials[keys[0]].append(booking)
+                self._keys_by_denial[booking.number] = keys[0]
                 self._denials.append(booking)
         elif booking.state == DENIED and _kept_by_undo(booking):
             self._undone[keys[0]].append(booking)
             self._denials.append(booking)
+
+    def _latest_attempts(self, numbers: Iterable[int]) -> list[int]:
+        """Return the denials among these events, and the denials that have replaced them since."""
+        attempts = []
+        for number in sorted(numbers):
+            while number in self._keys_by_denial and number not in attempts:
+                attempts.append(number)
+                if number in self.replacements:
+                    number = self.replacements[number].number
+        return attempts
 
     def superseded_meetings(self, *, ignores_attempts: bool = False) -> dict[int, Times]:
         """Return, by row, the meetings that each denial lost to its successors or its dismissal. It keeps its past.
@@ -125,7 +143,7 @@ class DenialTrace:
 
 
 def _is_attempt_by_hand(booking: Booking) -> bool:
-    return booking.state == DENIED and not booking.requirements.origin
+    return booking.state == DENIED and not booking.requirements.has_list_row
 
 
 def section_keys(booking: Booking) -> list[tuple[str, int, str]]:
@@ -186,7 +204,7 @@ def _replaced_denials(denials: Sequence[Booking], request: Booking) -> Sequence[
     """
     denials = [denial for denial in denials if not _are_parallel_rows(denial, request)]
     overlapping_denials = [denial for denial in denials if Times.of(denial.hours).overlaps(Times.of(request.hours))]
-    if overlapping_denials or request.requirements.origin:
+    if overlapping_denials or request.requirements.has_list_row:
         return overlapping_denials
     return [denial for denial in denials if not _were_imported_together(denial, request)][-1:]
 
@@ -201,7 +219,7 @@ def _are_parallel_rows(first: Booking, second: Booking) -> bool:
             each.confirmed_seq for each in first.replaced_bookings
         )
     have_other_accounts = old.accounts and new.accounts and set(old.accounts).isdisjoint(new.accounts)
-    return bool(old.origin and new.origin and have_other_accounts) and old.also == new.also
+    return bool(old.has_list_row and new.has_list_row and have_other_accounts) and old.also == new.also
 
 
 def _were_imported_together(earlier: Booking, later: Booking) -> bool:

@@ -102,7 +102,7 @@ def may_affect_notices(history: RequestHistory, seq: int) -> bool:
         return not history.is_completion(seq)
     if history.has_owner(seq) or (event_type in NEW_BOOKING_EVENTS and history.is_in_term_with_instructors(seq)):
         return True
-    return event_type == "Confirmed" and history.has_origin(seq)
+    return event_type == "Confirmed" and history.has_list_row(seq)
 
 
 def addressed_steps(history: RequestHistory, seq: int) -> Iterator[tuple[str, BookingStep]]:
@@ -125,7 +125,7 @@ def addressed_steps(history: RequestHistory, seq: int) -> Iterator[tuple[str, Bo
             yield _INSTRUCTORS, step
         is_new_request = event_type == "Reserved" and booking.is_pending_request
         # An import's new booking may continue one that it releases, so the range must cover the whole run.
-        is_new_part = event_type == "Confirmed" and history.has_origin(seq) and step.import_id
+        is_new_part = event_type == "Confirmed" and history.has_list_row(seq) and step.import_id
         is_by_others = is_change and booking.confirmed_seq and _is_news_to_faculty(step)
         if is_new_request or is_new_part or is_by_others:
             yield f"{FACULTY_PREFIX}{booking.faculty_id}", step

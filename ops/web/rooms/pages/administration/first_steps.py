@@ -54,4 +54,4 @@ def publishing_url(history: RequestHistory, term: str) -> str:
 def has_courses(history: RequestHistory, term: str) -> bool:
     """Return whether a term has an imported section, or more requests than someone would make as a trial."""
     bookings = list(islice(history.bookings(term), TRIAL_REQUESTS_MAX + 1))
-    return any(booking.requirements.origin for booking in bookings) or len(bookings) > TRIAL_REQUESTS_MAX
+    return any(booking.requirements.has_list_row for booking in bookings) or len(bookings) > TRIAL_REQUESTS_MAX

@@ -66,8 +66,8 @@ FIELDS: Final = (
 )  # fmt: skip
 """`entendido` holds the parsed meeting times that were shown to the user for confirmation. When a denied request is
 repeated, `tambien` has the names of its cross-listed sections, separated by tabs, and `desde` and `hasta` its days.
-`repite` is its number, if a list made it. `detalles_de` is the number of the request whose details are copied, which
-keeps notes out of URLs."""
+`repite` is its number; a released request has it only if a list made it. `detalles_de` is the number of the request
+whose details are copied, which keeps notes out of URLs."""
 
 VALUE_CHARS_MAX: Final = 3_000
 """The maximum length of a form value, enough for the longest list of dates; longer input is truncated."""
@@ -112,7 +112,7 @@ def build_routes(
     def keep_origin[RoomRequest: (ProgramRequest, Reserve)](
         values: Mapping[str, str], request: RoomRequest
     ) -> RoomRequest:
-        """If the form repeats a denied row of a list, its request stays that row's."""
+        """If the form repeats a denied request, link the new one to it, and to its row if a list made it."""
         if not values["repite"] or not _is_valid_count(values["repite"], follower.history.seq):
             return request
         return inherit_denied_row_origin(follower.history, int(values["repite"]), int(values["facultad"]), request)

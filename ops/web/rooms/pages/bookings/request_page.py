@@ -256,7 +256,7 @@ def booking_history_entries(
     for seq, group in groupby(lifecycle_steps, key=lambda step: step.seq):
         entries[seq] = HistoryEntry(seq, history.ts_us(seq), [step.sentence for step in group])
     origin = booking.at(number).origin
-    if booking.requirements.origin and not (origin and origin.room_counts):  # an offer only inherits its origin
+    if booking.requirements.has_list_row and not (origin and origin.room_counts):  # an offer only inherits its origin
         entries[number] = entries[number]._replace(notes=[translate("request.imported")])
     for step in booking.timeline():
         if step.kind == "Corrected":
