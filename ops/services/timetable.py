@@ -14,6 +14,7 @@ from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import DAYS, format_time_of_day
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.history.records import TermRoomHistory
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.placements import DatedMeeting, PlacementQuery
 from projections.rooms.queries.request_schedules import BookedTimes, limited_closures
@@ -52,10 +53,19 @@ def resolve_filters(
     for requirements in history.distinct_requirements(term) if filters.program else ():
         programs += sorted(listed_names(requirements.further_names))
     return TimetableFilters(
-        _resolve_name("room", filters.room, [room.id for room in rooms]),
+        _resolve_room(history.terms.get(term), filters.room, [room.id for room in rooms]),
         _resolve_name("building", filters.building, [room.building for room in single_rooms]),
         _resolve_name("program", filters.program, programs),
     )
+
+
+def _resolve_room(term: TermRoomHistory | None, typed_name: str | None, room_ids: Sequence[str]) -> str | None:
+    if term is None:  # the first request opens it
+        return _resolve_name("room", typed_name, room_ids)
+    # Current names come first, because another room may have taken over a former name.
+    former_names = [name for name in term.former if term.find_latest_id(name) in room_ids]
+    name = _resolve_name("room", typed_name, [*room_ids, *former_names])
+    return name if name is None or name in room_ids else term.find_latest_id(name)
 
 
 def _resolve_name(kind: str, typed_name: str | None, names: Sequence[str]) -> str | None:

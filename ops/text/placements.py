@@ -14,6 +14,8 @@ from ops.text.instructors import handover_in_words
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
 from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement
+from projections.rooms.domain.meeting_times import Hours, spans_of
+from projections.rooms.domain.requested_dates import spans_overlapping
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.store import RequestHistory
@@ -48,6 +50,17 @@ def schedule_in_words(schedule: Schedule, translate: Translations) -> str:
     if schedule.is_split:
         return "; ".join(placements_in_words(schedule.placements, schedule.unplaced, translate))
     return date_limits_in_words(schedule.when, translate)
+
+
+def allocation_dates_in_words(schedule: Schedule, hours: Hours, translate: Translations) -> str:
+    """Like `schedule_in_words`, but name every period with its hours if some differ from the weekly `hours`."""
+    when = schedule.when
+    weekly_spans = [span for span in spans_of(when.hours) if span[2].bit_count() > 1]  # single dates have their hours
+    current_hours = {span[:2] for span in spans_of(hours)}
+    if all(span[:2] in current_hours for span in spans_overlapping(weekly_spans, when.times)):
+        return schedule_in_words(schedule, translate)
+    rooms = placements_in_words(schedule.placements, schedule.unplaced, translate) if schedule.is_split else []
+    return "; ".join([booked_times_in_words(when, translate), *rooms])
 
 
 def amendments_in_words(

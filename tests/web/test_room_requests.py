@@ -297,6 +297,16 @@ def test_a_closures_preview_and_a_blocked_move_link_the_request(site, lecturer, 
     assert "Secret" not in lecturer.response.text
 
 
+def test_preview_of_a_move_names_the_request_that_stays(site, lecturer, room):
+    ask(lecturer, room, "Left behind")
+    site.run("request", "--faculty", 1, "Leaving class", 1, 0, "--when", "Mo 8-9", "--need", room)
+    operator = ProxyClient(site, OPERATOR)
+    other_room = f"A-{next(_numbers)}"
+    move = {"periodo": TERM, "accion": "mover", "aula": room, "elegida": other_room, "motivo": "test", "vista": "1"}
+    operator.goto(operator.post("/aulas/corregir", move).url)
+    assert f"Left behind stays in {room}" in operator.text("#undo-notes")
+
+
 def test_a_new_term_is_proposed_the_last_rules_and_is_hidden_while_it_is_prepared(site, lecturer):
     site.run("term", "open", "2027-1", "--rooms", site.cluster.directory / "rooms.csv", "--yes")
     site.run("term", "dates", "2027-1", "2027-01-18", "2027-05-15")

@@ -1,5 +1,6 @@
 """Correct a term: move sections, close and reopen rooms, and amend bookings, all at once or not at all."""
 
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import date
 from typing import NamedTuple
@@ -13,8 +14,8 @@ from ops.services.bookings.fields import BookingFields
 from ops.services.bookings.restoration import restore_in_former_room
 from ops.services.bookings.swaps import require_swap
 from ops.services.days import DayRange
-from ops.services.errors import InvalidInput
-from ops.services.plans import Actor, CommandPlan
+from ops.services.errors import Forbidden, InvalidInput
+from ops.services.plans import Actor, CommandPlan, Note
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, PlacementChange
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.history.store import RequestHistory
@@ -96,7 +97,26 @@ def plan_correction(
     role = actor.role_for([each.faculty_id for each in (*command.changes, *correction.amendments)])
     if problem is not None and correction.amendments:  # raise a problem that no earlier amendment can have caused
         plan_correction(history, Actor.with_key(role), replace(correction, amendments=()), Attempt())
-    return CommandPlan(command._replace(actor=str(role)), role, problem=problem)
+    notes = () if problem else _notes_on_pending_requests(history, actor, empty, correction)
+    return CommandPlan(command._replace(actor=str(role)), role, notes, problem)
+
+
+def _notes_on_pending_requests(
+    history: RequestHistory, actor: Actor, empty: CorrectPlacements, correction: TermCorrection
+) -> tuple[Note, ...]:
+    """Name the requests that a move or swap leaves in their rooms, so that nobody approves them there by mistake."""
+    move = correction.room_move
+    rooms = (move.room,) if move else correction.swap
+    if not rooms or not history.pending_request_count:
+        return ()
+    builder = CorrectionBuilder(history, empty, CorrectionScope.of(correction.days, correction.during), correction.seq)
+    notes = []
+    for request in builder.pending_requests(rooms, move.meeting_at if move else ()):
+        with suppress(Forbidden):  # another faculty's request is not the actor's to read or answer
+            actor.role_for([request.faculty_id])
+            values = {"name": request.name, "room": ", ".join(request.proposed_room_ids), "id": request.transaction_id}
+            notes.append(Note("amend.request_stays", values))
+    return tuple(notes)
 
 
 def _build_command(

@@ -12,6 +12,7 @@ from projections.rooms.decisions.read_position import bookings_named_by
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.periods import ALWAYS, Times
+from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.placements import Occupant, PlacedSection, PlacementQuery, occupants_of
 
@@ -63,6 +64,17 @@ class CorrectionBuilder:
         overlapping_rooms = {room for room, room_parts in self._parts_by_room.items() if parts & room_parts}
         occupants = occupants_of(self.sections, overlapping_rooms, self.date_scope)
         return [occupant for occupant in occupants if occupant.when.stored.overlaps(Times.of(meeting_at))]
+
+    def pending_requests(self, rooms: Iterable[str], meeting_at: Hours = ()) -> list[Booking]:
+        """Like `occupants`, for the pending requests, which cannot be moved before they are approved."""
+        parts = {part for room in rooms for part in self.parts_of(room)}
+        times = self.date_scope.times & Times.of(meeting_at)
+        requests = []
+        for request in self.history.pending_requests(self.base_command.term):
+            is_in_rooms = any(parts & self.parts_of(room) for room in request.proposed_room_ids)
+            if is_in_rooms and times.overlaps(Times.of(request.hours)):
+                requests.append(request)
+        return requests
 
     def move(self, room: str, destination: str | None, meeting_at: Hours = ()) -> CorrectPlacements:
         """Move the occupants of a room to `destination` or, if that is None, to rooms that the servers choose."""

@@ -23,7 +23,7 @@ from ops.lists.tables.columns import cell_at
 from ops.services.export_rows import COLUMNS, HEADS
 from ops.services.timetable import APPENDED_COLUMNS, timetable_row
 from ops.text.output_formats import value_to_text
-from ops.text.placements import schedule_in_words
+from ops.text.placements import allocation_dates_in_words
 from ops.text.translations import LANGUAGES, get_translations
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CONFIRMED
@@ -251,7 +251,8 @@ def _export_values(allocation: Allocation, booking: Booking, day: date | None) -
     values = {field: getattr(allocation, field) for field in _COMPARED_FIELDS}
     values |= {f"detail:{name}": text for name, text in requirements.details}
     if allocation.placements or allocation.weeks or requirements.schedule:
-        values["dates"] = schedule_in_words(schedule_of_booking(booking, day), get_translations("en"))
+        schedule = schedule_of_booking(booking, day)
+        values["dates"] = allocation_dates_in_words(schedule, requirements.hours, get_translations("en"))
     return values | {"also": "; ".join(allocation.also), "enrollment": requirements.seats}
 
 

@@ -137,9 +137,12 @@ def _with_seats(
     """Set the enrollment on the days of `scope`."""
     first = scope.first
     now = scope.now
-    # Enrollments are stored by day, and a meeting that has ended today must keep its own.
-    if calendar and now and scope.first == now.day != scope.last and calendar.days(now.day, now.day) - scope.times:
-        first = now.day + timedelta(days=1)
+    if calendar and now and scope.first == now.day != scope.last:
+        # Enrollments are stored by day. A meeting that has ended keeps its own, unless a later one today needs seats.
+        today = calendar.days(now.day, now.day)
+        meets_later_today = requested_times(calendar, requirements.times).overlaps(today & scope.times)
+        if today - scope.times and not meets_later_today:
+            first = now.day + timedelta(days=1)
     return with_enrollment(requirements, seats, first, scope.last)
 
 

@@ -25,6 +25,26 @@ def _(case):
     return case.kind == "close_room" and any(case.booking_before(each).is_pending_request for each in case.before)
 
 
+@allows("effect", "a move leaves pending requests in their room")
+def _(case):
+    if case.kind != "move_room":
+        return False
+    change, history = case.change, case.story.campus.history
+    room = change.action.words[2]
+    coming = [each for each in change.after if change.action.covers(each.day) and not each.has_ended(case.story.now)]
+    staying = [each for each in coming if room in each.rooms]
+    return staying and all(history.booking_by_number(each.number).is_pending_request for each in staying)
+
+
+@allows("past", "a day has only one enrollment")
+def _(case):
+    today = [each for each in case.before if each.day == case.story.today]
+    meets_later = any(not each.has_ended(case.story.now) for each in today)
+    return (
+        case.kind.startswith("resize") and case.aspect == SIZE and case.subject.day == case.story.today and meets_later
+    )
+
+
 @allows("named", "refused and undone rows are retried")
 def _(case):
     return any(case.aspect in case.story.pending[section] for section in case.sections if case.listed_rows(section))

@@ -1,6 +1,7 @@
 """`aulario room week`: show the weekly timetable of a room, building or program."""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from datetime import date, datetime, timedelta
 from functools import update_wrapper
 from operator import itemgetter
@@ -100,7 +101,7 @@ def week(
 
     A running term is described from today on, unless --whole-term is given. With --on, list who had or will have the
     rooms on one date, in every term that contains it, and name that date's closures. A joined room includes the
-    meetings in its parts.
+    meetings in its parts. ROOM may be a room's former name.
 
     With -o ics, write a calendar file with one event for each meeting date. With --from and --to it has weekly events
     instead; a term without dates requires them as its first and last day.
@@ -171,6 +172,9 @@ def _build_calendar_file(
     history = listed_history(cluster, log_point)
     term_name = default_term(cluster, history) if term is None else term
     require_term(term_name, history.terms)
+    with suppress(UnknownName):  # the loop reports it
+        rooms = history.terms[term_name].catalog.current_rooms
+        filters["room"] = resolve_filters(history, term_name, rooms, TimetableFilters(filters["room"], None, None)).room
     names = {}
     for kind, name in filters.items():
         names[kind] = name and find_feed_subject(history, kind, name, [term_name])

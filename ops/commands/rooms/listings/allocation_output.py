@@ -24,7 +24,7 @@ from ops.services.listings import AllocationFilter
 from ops.text.dates import weekly_hours
 from ops.text.formatting import format_timestamp
 from ops.text.output_formats import JSON, TABLE, XLSX
-from ops.text.placements import amendments_in_words, placements_in_words, schedule_in_words
+from ops.text.placements import allocation_dates_in_words, amendments_in_words, placements_in_words, schedule_in_words
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import get_translations
 from projections.rooms.audit.term_filter import TermFilter
@@ -245,7 +245,7 @@ def _date_and_detail_fields(
             schedule = schedule._replace(
                 placements=[RoomPlacement(room, schedule.when) for room in _all_room_ids(allocation)]
             )
-    dates = schedule_in_words(schedule, get_translations("en"))
+    dates = allocation_dates_in_words(schedule, (allocation.requirements or ANY).hours, get_translations("en"))
     # `hours` may have a weekday that was added after its last date in the term.
     has_unused_hours = not set(allocation.hours).issubset(hour_texts(weekly_hours(schedule.when)))
     placements = None

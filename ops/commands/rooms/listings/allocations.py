@@ -69,7 +69,8 @@ def allocations(
       moved_to       where it went
       also           the names of cross-listed sections
       dates          the dates of a booking, or each room with its dates if the
-                     rooms differ between meetings
+                     rooms differ between meetings. If its hours change, `hours`
+                     has the latest, and this has every period with its hours
       placements     in JSON, the same as data: room (null: none), times, days
       past           the rooms and dates of a released section's past meetings
       details        texts such as a title; except in JSON, one column

@@ -27,6 +27,7 @@ from ops.services.closures.reopening import plan_reopening
 from ops.services.closures.steps import StepPlan
 from ops.services.days import DayRange
 from ops.services.errors import Forbidden, InvalidInput, input_error_in_words
+from ops.services.plans import CommandPlan
 from ops.text.dates import date_in_words, date_with_year_in_words, dates_in_words
 from ops.text.translations import Translations
 from ops.web.actions.commands import (
@@ -225,8 +226,8 @@ def build_routes(
         if action_name != MOVE and not form.get("elegida"):
             return RedirectResponse(f"{url}&mal=elegida", 303)
 
-        def plan(correction: TermCorrection, attempt: Attempt) -> CorrectPlacements:
-            return plan_correction(history, signed_in_user(request).actor, correction, attempt).command
+        def plan(correction: TermCorrection, attempt: Attempt) -> CommandPlan[CorrectPlacements]:
+            return plan_correction(history, signed_in_user(request).actor, correction, attempt)
 
         # A preview gets its own id, because a form that is submitted again after Back describes another correction.
         is_preview = is_swap or form.get("vista")
@@ -237,7 +238,7 @@ def build_routes(
                 origin = CorrectionOrigin(action_name, _rooms_title(room_map, rooms, translate), url)
                 result = await step_pages.preview(origin, steps)
                 return redirect_with_refusal(url, result, translate) if isinstance(result, Res) else result
-            command = plan(
+            planned = plan(
                 replace(correction, seq=seq), Attempt(reason=reason, id=str(form_id or uuid4()), read_seq=seq)
             )
         except InvalidInput as error:
@@ -247,6 +248,7 @@ def build_routes(
             return RedirectResponse(f"{url}&rechazo={CHANGED}" if is_stale else url, 303)
         except Forbidden:
             raise HTTPException(403, translate("correct.not_own")) from None
+        command = planned.command
         builder = CorrectionBuilder(history, command, CorrectionScope.of(correction.days, correction.during), seq)
         if not correction.move and (occupants := builder.occupants(correction.closes)):
             refusal = {
@@ -259,10 +261,11 @@ def build_routes(
         kind, other_room = (SWAP, command.changes[0].to) if is_swap else (action_name, form.get("elegida"))
         subject = translate("reason.both", some=rooms[0], others=other_room) if kind == SWAP else None
         origin = CorrectionOrigin(kind, subject or _rooms_title(room_map, rooms, translate), url)
+        origin = origin._replace(notes=tuple(note.text(translate) for note in planned.notes))
         if waiting_class := find_waiting_class(form):
             origin = origin._replace(makes_room_for=waiting_class.number)
         result = previews.redirect_if_changed_since(url, command, seq) or await previews.preview(
-            origin, command, lambda: plan(correction, Attempt())
+            origin, command, lambda: plan(correction, Attempt()).command
         )
         return redirect_with_refusal(url, result, translate) if isinstance(result, Res) else result
 

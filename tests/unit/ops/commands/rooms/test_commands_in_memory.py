@@ -9,7 +9,9 @@ import pytest
 from ops.lab.scratch_directory import find_free_base_port
 from ops.services.bookings import swaps
 from projections.rooms.audit.checker import check_rooms
-from tests.laws.campus import opened_campus, run_command
+from projections.rooms.queries.pending_decisions import open_denials
+from tests.laws.calls import make_call
+from tests.laws.campus import OPEN_TERM, ROOM_LIST, TERM, opened_campus, run_command
 from tests.laws.timetable import read_timetable
 from tests.unit.ops.command import aulario
 
@@ -108,3 +110,70 @@ def test_today_searches_swaps_only_for_the_rows_that_it_prints(campus, options, 
         output = run_command("today", *options).stdout
     assert searches.call_count == output.count("Biology") == printed
     assert ("and 3 more" in output) == (not options)
+
+
+def import_art(hours="Mo We 8-10"):
+    Path("list.csv").write_text(f"Faculty,Course,Students,Hours\n1,Art 01,20,{hours}\n")
+    return run_command("import", "list.csv", "--yes", "-o", "json").rows[0]["transaction_id"]
+
+
+@pytest.mark.parametrize("moves", [False, True])
+def test_allocations_name_the_hours_that_a_class_has_dropped(campus, moves):
+    run_command("change", import_art(), "--when", "We 8-10", "--from", "2035-10-10")
+    if moves:
+        assert run_command("room", "move", "Small", "Large", "--from", "2035-09-24", "--reason", "test").status == 0
+    [row] = run_command("allocations", "-o", "json").rows
+    assert row["hours"] == ["WE 08:00-10:00"]
+    assert row["dates"].startswith("Mon Wed 8:00–10:00") and ("Large" in row["dates"]) == moves
+    assert sum(len(placement["days"]) for placement in row["placements"]) == 12
+    Path("export.csv").write_text(run_command("allocations", "-o", "csv").stdout)
+    assert [each["change"] for each in run_command("import", "export.csv", "--yes", "-o", "json").rows] == ["unchanged"]
+
+
+@pytest.mark.parametrize(
+    ("hours", "expected"),
+    [("Mo 8-10", [(20, "Small")]), ('"Mo 8-10, Mo 14-16"', [(80, "Small"), (80, "Large")])],
+)
+def test_new_enrollment_applies_today_only_if_the_class_meets_again(campus, hours, expected):
+    booking_id = import_art(hours)
+    campus.connect("2035-09-17 10:18")
+    assert run_command("change", booking_id, "--seats", 80).status == 0
+    today = [each for each in read_timetable(campus.history) if str(each.day) == "2035-09-17"]
+    assert [(each.size, *each.rooms) for each in today] == expected
+    assert check_rooms(campus.driver.batches) == []
+
+
+@pytest.mark.parametrize("options", [(), ("--on", "2035-09-10"), ("-o", "ics")])
+def test_week_of_a_room_accepts_its_former_name(campus, options):
+    import_art()
+    Path("rooms.csv").write_text(ROOM_LIST.replace("Small", "Oak"))
+    assert run_command(*OPEN_TERM, "--renamed", "Small=Oak").status == 0
+    outcome = run_command("room", "week", "small", *options)
+    assert outcome.status == 0 and "Art 01" in outcome.stdout and "Oak" in outcome.stdout
+
+
+@pytest.mark.parametrize(("options", "is_named"), [((), True), (("--on", "2035-09-10"), False)])
+def test_move_names_the_pending_request_that_stays(campus, options, is_named):
+    import_art()
+    run_command("term", "rules", TERM, "--open-to", "everyone")
+    values = {"seats": 10, "when": "2035-09-13 14:00-16:00"}
+    assert make_call("hold", "ana@example.edu", "talk", "Talk", ["Small"], values, None).status == 0
+    outcome = run_command("room", "move", "Small", "Large", "--reason", "test", *options)
+    assert outcome.status == 0 and ("approve talk --room" in " ".join(outcome.stderr.split())) == is_named
+
+
+@pytest.mark.parametrize("chosen", [0, 1])
+def test_offer_settles_only_the_denial_that_it_answers(campus, chosen):
+    Path("list.csv").write_text("Faculty,Course,Students,Hours\n2,Biology 01,80,Mo 8-16\n")
+    run_command("import", "list.csv", "--yes")
+    exam = "1,Art,01,80,Exam,2035-10-08,14:00-16:00"
+    Path("exams.csv").write_text(f"Faculty,Course,Section,Students,Title,Date,Hours\n{exam}\n")
+    run_command("request", "Art", 1, 0, "--faculty", 1, "--group", "01", "--seats", 80, "--when", "2035-10-08 8-10")
+    run_command("import", "exams.csv", "--yes")
+    denials = open_denials(campus.history, TERM)
+    assert len(denials) == 2
+    denied_id = campus.history.booking(denials.pop(chosen)).transaction_id
+    assert make_call("accept_offer", "", denied_id, 0, "offer").status == 0
+    assert open_denials(campus.history, TERM) == denials
+    assert make_call("undo_offer", "", "offer").status == 0
+    assert len(open_denials(campus.history, TERM)) == 2
