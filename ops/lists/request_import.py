@@ -82,9 +82,10 @@ class RequestImport:
     file_sha256: str = field(default="", compare=False)
     exported: frozenset[tuple[int, str]] | None = None
     roomless_sections: frozenset[RoomlessSection] = frozenset()
-    doubtful_weeks: DoubtfulRows | None = None
+    doubtful_rows: DoubtfulRows | None = None
     read_with_all_rooms: Callable[[], RequestImport] | None = field(default=None, compare=False, repr=False)
     rows_outside_term: RowsOutsideTerm | None = None
+    lacks_times: bool = False
 
     @property
     def row_errors(self) -> Sequence[Diagnostic]:
@@ -109,7 +110,12 @@ class RequestImport:
     @property
     def has_hours(self) -> bool:
         """Whether the file lists sections with meeting times."""
-        return bool(self.times_texts or self.skipped_rows)
+        return bool(self.times_texts or self.skipped_rows) and not self.lacks_times
+
+    @property
+    def has_doubtful_weeks(self) -> bool:
+        """Whether the user must choose what the numbers of weeks count."""
+        return self.doubtful_rows is not None and self.doubtful_rows.has_doubtful_weeks
 
     @property
     def named_room_count(self) -> int:
@@ -130,10 +136,10 @@ class RequestImport:
         ]
 
     def without_doubtful_sections(self, changed: Iterable[ImportedRequest]) -> RequestImport:
-        """Leave out the sections of those new or changed requests whose weeks are doubtful."""
-        if self.doubtful_weeks is None:
+        """Leave out the sections of those new or changed requests whose rows have two readings."""
+        if self.doubtful_rows is None:
             return self
-        doubtful_rows, as_skipped = self.doubtful_weeks
+        doubtful_rows, as_skipped, _ = self.doubtful_rows
         sections = set[tuple[int, str]]()
         for request in changed:
             if not doubtful_rows.isdisjoint(self.source_rows.get(request.transaction_id, ())):

@@ -22,10 +22,11 @@ from ops.lists.courses.cross_listing import (
     is_clash,
     separate_parallel_groups,
 )
-from ops.lists.courses.doubtful_rows import find_doubtful_rows
+from ops.lists.courses.doubtful_rows import find_doubtful_rows, find_rows_with_hidden_meetings
 from ops.lists.courses.former_readings import former_tables, with_former_readings
 from ops.lists.courses.named_rooms import RoomFinder
 from ops.lists.courses.roomless_rows import DESCRIPTIVE_WORDS, rows_that_need_rooms
+from ops.lists.courses.row_doubts import DoubtFinder
 from ops.lists.courses.rows_outside_term import find_rows_outside_term
 from ops.lists.courses.section_reader import SectionReader
 from ops.lists.courses.sections import ImportedSection, SkippedRow
@@ -93,7 +94,11 @@ def _read_with_advice(
     if not result.similar_sheets:
         return result
     all_sheets = replace(options, sheets=(ALL_SHEETS,))
-    return with_checked_sheet_advice(result, partial(_read_source, source, all_sheets, previous_rooms))
+    result = with_checked_sheet_advice(result, partial(_read_source, source, all_sheets, previous_rooms))
+    if any(note.code == "similar_sheets" for note in result.notes):
+        return result
+    # The other sheets only repeat this one, so its rows are not in doubt.
+    return replace(_read_source(source, replace(options, sheets=result.sheets), previous_rooms), notes=result.notes)
 
 
 def _read_source(
@@ -140,9 +145,15 @@ def _read_source(
 
     built = _build_requests(table, sections, builder, previous_rooms, former_keys, has_hours=has_hours)
     skipped_rows = [row for row in whole_table.rows if row.meaning.skipped_by]
+    notes = row_parser.notes.all()
+    doubts = DoubtFinder(table, rows, sections, weeks_parser, options, has_hours=has_hours).find(notes)
+    if doubts and has_hours:
+        read_rows = [*(row for section in sections for row in section.rows), *(each.row for each in left_out)]
+        left_out = [*left_out, *find_rows_with_hidden_meetings(table, read_rows, doubts, row_parser)]
     result = replace(
         built,
-        notes=row_parser.notes.all(),
+        notes=notes,
+        lacks_times=not has_hours,
         problems=problems.all(),
         skipped_rows=[row._replace(former_keys=former_keys.get(table.source_rows(row.row)[0], ())) for row in left_out],
         roles_to_keep=roles_to_keep(whole_table),
@@ -151,12 +162,13 @@ def _read_source(
         ignored_rooms=options.ignored_rooms,
         unknown_faculties=row_parser.unknown_faculties,
         meanings=list(table.meanings.all()) if table.meanings else (),
-        doubtful_weeks=find_doubtful_rows(table, sections, weeks_parser.column) if has_hours else None,
         roomless_sections=_find_roomless_sections(table, skipped_rows, sections, left_out, row_parser),
+        doubtful_rows=find_doubtful_rows(table, sections, doubts),
         rows_outside_term=find_rows_outside_term(table, sections, left_out, options),
     )
-    errors = [*result.problems, *result.row_errors]
-    columns = summarize_columns(table, _RELEVANT_WORDS, result.notes, errors, builder.unknown_room_cells)
+    errors = [*result.problems, *result.row_errors, *(doubt.reason for doubt in doubts)]
+    doubtful_columns = {doubt.column: doubt.reason for doubt in doubts if doubt.column is not None}
+    columns = summarize_columns(table, _RELEVANT_WORDS, notes, errors, builder.unknown_room_cells, doubtful_columns)
     result = replace(result, column_table=ColumnTable.of(columns, source, table.sheets))
     if result.room_choices:
 

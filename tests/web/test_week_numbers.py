@@ -1,14 +1,12 @@
 """The preview asks what doubtful numbers of weeks count, and says when rows take the whole week."""
 
-from itertools import count
-
 import pytest
 
 from tests.web.client import Upload
 
 HAS_CONFIGURED_ROOMS = True
-YEARS = count(2035, 28)
-"""The calendar repeats after 28 years, so that each test's term has the same weeks, but its own rooms."""
+YEARS = iter((2035, 2046, 2057, 2063, 2074, 2085, 2091))
+"""These years have the same calendar, so that each test's term has the same weeks, but its own rooms."""
 
 
 @pytest.fixture
@@ -52,6 +50,24 @@ def test_user_chooses_what_doubtful_weeks_count(preview, check_look):
 
     copy = page.click(page.find("a[href*='/periodos/archivos/']"))
     assert copy.text.splitlines()[1] == "Art,A,Mo 8-10,38-40,A-1,"
+
+
+def test_user_chooses_the_role_of_a_column_that_may_hold_weeks(preview, check_look):
+    rows = "Asignatura,Horario,Semana\nArte,Lu 8-10,8\nDerecho,Ma 8-10,\n"
+    page, _ = preview(rows)
+    assert (page.count("#unclear"), page.value("#columna-1")) == (1, "")
+    check_look(page, "doubtful-column")
+    page.click(page.find("#update"))  # sending the form is no answer
+    assert "La columna Semana no se usa" in page.text("#unclear")
+
+    page.select("#columna-1", "no se usa")
+    page.click(page.find("#update"))
+    assert page.count("#unclear") == 0
+    page.click("Reservar aula para 2 grupos")
+    assert "La importación terminó" in page.text("#progress")
+
+    page, _ = preview(f"{rows}Física,Ju 8-10,9\n")
+    assert (page.count("#unclear"), page.count("#new")) == (0, 1)
 
 
 def test_preview_says_how_weeks_were_counted_and_offers_teaching_weeks(preview, check_look):

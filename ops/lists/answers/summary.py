@@ -1,6 +1,6 @@
 """The table of a file's columns, with the values that an import ignores, takes as marks, or cannot read."""
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from itertools import islice
 from typing import Final, NamedTuple
 
@@ -55,6 +55,7 @@ class ColumnSummary(NamedTuple):
 
     note: Why an unused column may matter.
     needs_choice: Whether the column cannot be read until the user chooses its role, even if it is `role`.
+    is_doubtful: Whether some rows have two readings until the user chooses its role.
     """
 
     name: str
@@ -64,6 +65,7 @@ class ColumnSummary(NamedTuple):
     note: Diagnostic | None
     priority: int
     needs_choice: bool = False
+    is_doubtful: bool = False
 
     @property
     def may_matter(self) -> bool:
@@ -93,8 +95,12 @@ def summarize_columns(
     notes: Iterable[Diagnostic] = (),
     errors: Iterable[Diagnostic] = (),
     unknown_rooms: Collection[str] = (),
+    doubts: Mapping[int, Diagnostic] = frozendict(),
 ) -> list[ColumnSummary]:
-    """Summarize each column. An unused one comes earlier in a preview if its title has one of `relevant_words`."""
+    """Summarize each column. An unused one comes earlier in a preview if its title has one of `relevant_words`.
+
+    `doubts` say, by index, why the user must choose a column's role.
+    """
     meanings = table.meanings
     assert meanings is not None
     quoted = {value_key(value.strip("'")) for error in errors for value in error.values}
@@ -111,8 +117,8 @@ def summarize_columns(
     summaries = []
     for index, column in enumerate(table.all_columns):
         values = _count_values(table, meanings, groups[index], quoted, unknown_rooms) if groups[index] else None
-        note = note_by_title.get(table.title(index))
-        if values is not None and values.status == UNCLEAR:
+        note = note_by_title.get(table.title(index)) or doubts.get(index)
+        if index in doubts or (values is not None and values.status == UNCLEAR):
             priority = _UNCLEAR
         elif note is not None:
             priority = _NOTED
@@ -125,7 +131,8 @@ def summarize_columns(
             priority = _OTHER if column.field == IGNORED else _USED
         samples = list(islice(table.distinct_cells(index), SAMPLES))
         needs_choice = column.field == FROM and note is not None and note.code == "compact_start"
-        summaries.append(ColumnSummary(table.names[index], column.role, samples, values, note, priority, needs_choice))
+        summary = ColumnSummary(table.names[index], column.role, samples, values, note, priority, needs_choice)
+        summaries.append(summary._replace(is_doubtful=index in doubts))
     return summaries
 
 

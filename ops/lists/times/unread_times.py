@@ -12,8 +12,9 @@ from typing import Final
 
 from ops.diagnostic import Diagnostic
 from ops.lists.courses.roomless_rows import means_no_time
+from ops.lists.files.tables import Row
 from ops.lists.list_options import ListOptions
-from ops.lists.request_rows import DATES, SECTIONS, WEEKDAYS
+from ops.lists.request_rows import DATES, EXAM_WORDS, SECTIONS, WEEKDAYS
 from ops.lists.tables.cells import means_no
 from ops.lists.tables.columns import (
     DAYS,
@@ -134,13 +135,41 @@ def _find_dates_in_term(table: DetectedTable, indexes: Sequence[int], calendar: 
     for row in table.rows if dates_by_column else ():
         row_dates = {index: dates.get(cell_at(row, index), ()) for index, dates in dates_by_column.items()}
         days = [day for column_days in row_dates.values() for day in column_days]
-        if not days or (min(days) <= calendar.first + _TERM_MARGIN and max(days) >= calendar.last - _TERM_MARGIN):
+        if not days or _spans_term(days, calendar):
             continue
         for index, column_days in row_dates.items():
             if any(day in calendar for day in column_days):
                 examples.setdefault(index, cell_at(row, index))
     for index, cell in examples.items():
         yield _warning("unread_dates", table, index, cell)
+
+
+def _spans_term(days: Sequence[date], calendar: TermCalendar) -> bool:
+    return min(days) <= calendar.first + _TERM_MARGIN and max(days) >= calendar.last - _TERM_MARGIN
+
+
+def rows_limited_by_dates(
+    table: DetectedTable, index: int, rows: Sequence[Row], calendar: TermCalendar | None
+) -> Sequence[Row]:
+    """Return those rows of a list with meeting times whose dates in an unused column may limit their meetings."""
+    title = table.columns[index].title
+    if _suggests_submission(title) or not word_set(EXAM_WORDS).isdisjoint(words_in(title)):
+        return ()
+    if calendar is None:
+        return rows
+    # The first and the last day may be in two columns.
+    dates_by_column = {
+        other: _dates_by_cell(table.distinct_cells(other), calendar)
+        for other in table.unused_column_indexes()
+        if not _suggests_submission(table.columns[other].title)
+    }
+    limited_rows = []
+    for row in rows:
+        days = [day for other, dates in dates_by_column.items() for day in dates.get(cell_at(row, other), ())]
+        is_unreadable = not dates_by_column[index].get(cell_at(row, index))
+        if is_unreadable or (any(day in calendar for day in days) and not _spans_term(days, calendar)):
+            limited_rows.append(row)
+    return limited_rows
 
 
 def _dates_by_cell(cells: Collection[str], calendar: TermCalendar) -> dict[str, list[date]]:

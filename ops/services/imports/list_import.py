@@ -111,13 +111,13 @@ class ListImport:
     def plan(self, earlier: ListPreview | None = None) -> ListPreview:
         """Plan and dry-run the rows. They keep the rooms of an `earlier` preview where possible.
 
-        New and changed rows with doubtful weeks leave `parsed_file`. Raises TermEnded, or another OperationError if
+        New and changed rows with two readings leave `parsed_file`. Raises TermEnded, or another OperationError if
         there is no log.
         """
         since = default_start_date(whole_term=self.whole_term)
         self.options = self.options._replace(since=since, by_faculty=operator_of(self.actor) is None)
         self._releasable_ids = None
-        if self.parsed_file.doubtful_weeks is not None:
+        if self.parsed_file.doubtful_rows is not None:
             self._leave_out_doubtful_rows()
         self.preview = self._compute_preview(self.options, earlier)
         return self.preview

@@ -123,7 +123,7 @@ def cell_text(value: object) -> str:
 
 
 def without_left_out_rows(parsed_list: ParsedList, parsed_file: RequestImport) -> ParsedList:
-    """Return the list with `parsed_file`, which may lack the requests whose weeks are doubtful."""
+    """Return the list with `parsed_file`, which may lack the requests whose rows have two readings."""
     indexes = {request.transaction_id: index for index, request in enumerate(parsed_file.requests)}
     index_by_row = {}
     for row, index in parsed_list.request_index_by_row.items():

@@ -179,8 +179,8 @@ def test_user_chooses_what_plain_numbers_count(title, choice, weeks):
 )
 def test_column_is_doubtful_if_it_passes_the_new_year_or_mostly_ends_late(cells, is_doubtful):
     text = WEEKLY + "".join(f"Art;{section};Mo 8-10;{cell}\n" for section, cell in enumerate(cells))
-    assert (read(text).doubtful_weeks is not None) == is_doubtful
-    assert read(text, week_numbers="term").doubtful_weeks is None
+    assert read(text).has_doubtful_weeks == is_doubtful
+    assert not read(text, week_numbers="term").has_doubtful_weeks
 
 
 def random_term(random):

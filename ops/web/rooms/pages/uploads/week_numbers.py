@@ -58,7 +58,7 @@ def build_week_numbers_question(
     fields = WeekNumbersFields.of(form)
     has_contradiction = any(error.code == "weeks_contradict_dates" for error in parsed_file.row_errors)
     answer_codes = {note.code for note in parsed_file.answer_notes}
-    if parsed_file.doubtful_weeks is not None or "other_week_numbers" in answer_codes:
+    if parsed_file.has_doubtful_weeks or "other_week_numbers" in answer_codes:
         blank_choice = "undecided"
     else:
         blank_choice = "kept" if "kept_week_numbers" in answer_codes else "default"
