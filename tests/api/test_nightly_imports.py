@@ -390,3 +390,10 @@ def test_exported_allocations_keep_their_enrollment_in_another_term(api, writer,
     api.run("term", "open", other := f"{writer.term}-next", "--rooms", rooms, "--yes")
     api.run("import", file, "--term", other, "--yes")
     assert [row["classrooms"] for row in api.rows("allocations", "--term", other)] == [["Large"], ["Small"]]
+
+
+@pytest.mark.parametrize("front_end", FRONT_ENDS)
+def test_changed_request_without_times_keeps_its_booking(system, front_end):
+    for students, change in ((25, "new"), (28, "changed"), (28, "unchanged")):
+        system.file.write_text(f"Program,Classrooms,Students\nPhysics,1,{students}\n")
+        assert system.send_file(front_end, system.writer.token, faculty=1) == {"Physics": change}

@@ -398,3 +398,13 @@ def test_conflicts_and_missing_rows_are_decided_on_the_preview(site, browse, che
     assert set(allocations()) == {"Arte", "Coro"}
     upload("Arte;A;25;Lu 8-10;Norte;102", "Coro;A;25;Ma 8-10;Norte;102")
     assert re.search("Arte A.*15 → 25", page.text("#changes tbody tr"))
+
+
+def test_changed_request_without_times_keeps_its_booking(site, browse, tmp_path):
+    open_term(site, "Cambios", "Room,Seats\nCambios-1,40\nCambios-2,40\n", tmp_path)
+    page = browse("/pedir/lista")
+    for students in (25, 28):
+        preview(page, f"Programa;Salones;Puestos\nÓptica;1;{students}\n", term="Cambios")
+        assert ("25 → 28" in page.text("main")) == (students == 28)
+        send(page, "Importar una fila")
+    assert [row["classrooms"] for row in site.rows("allocations", "--term", "Cambios")] == [["Cambios-1"]]

@@ -3,7 +3,7 @@
 from datetime import timedelta
 from itertools import combinations, permutations
 
-from ops.text.reasons import IMPORT_UNDONE, ROW_MISSING
+from ops.text.reasons import IMPORT_UNDONE
 from tests.laws.campus import TERM
 from tests.laws.course_list import overlap, times_of_row
 from tests.laws.edits import NEW_BOOKINGS
@@ -184,7 +184,7 @@ def _(case):
         return False
     booking = case.booking_before(case.subject)
     if case.listed:
-        has_left = booking.state == "released" and booking.ending_step().reason in (IMPORT_UNDONE, ROW_MISSING)
+        has_left = booking.state == "released" and booking.ending_step().reason == IMPORT_UNDONE
         return has_left or not booking.origin or booking.faculty_id not in case.listed.covered_faculties(case.section)
     return case.kind != "undo_import"
 
