@@ -72,8 +72,8 @@ class TermDetails(NamedTuple):
     """The faculty id and name of each section that has a request."""
     listed_sections: frozenset[tuple[int, str]] = frozenset()
     """Those of `imported_sections` that were not released for leaving their list."""
-    booked_lists: frozenset[tuple[int, bool]] = frozenset()
-    """The faculties that have bookings under the list's name, each with whether they are from a list of exams."""
+    booked_faculty_ids: frozenset[int] = frozenset()
+    """The faculties that have bookings under the list's name."""
     booked_rooms: Mapping[tuple[int, str], Sequence[BookedRooms]] = frozendict()
     """The named rooms of the requests of all lists, by each section's faculty id and name."""
     stored_names: frozenset[tuple[int, str]] = frozenset()

@@ -32,7 +32,6 @@ from ops.lists.tables.columns import ADDED, FACULTY, FROM, HOURS, IGNORED, SUGGE
 from ops.lists.tables.table_detection import DetectedTable, find_table
 from projections.rooms.domain.requirements import section_name
 from projections.rooms.planning.import_ids import TransactionIds
-from projections.rooms.planning.row_dates import is_short_event
 
 _IDENTIFYING_ROLES: Final = (*NAME_ROLES, CRN, ROW_ID)
 _CUMULATIVE_ROLES: Final = (STATUS, SKIP_FLAG, DETAIL)
@@ -118,9 +117,7 @@ def count_booked(result: RequestImport, details: TermDetails) -> int:
 
 def has_bookings(result: RequestImport, details: TermDetails) -> bool:
     """Return whether a list has been imported into the term, whatever its rows were called then."""
-    times = [request.requirements for request in result.requests if request.requirements.hours]
-    has_only_exams = bool(times) and all(map(is_short_event, times))
-    return any((request.faculty_id, has_only_exams) in details.booked_lists for request in result.requests)
+    return any(request.faculty_id in details.booked_faculty_ids for request in result.requests)
 
 
 def merges_new_sections(by_table: RequestImport, by_titles: RequestImport, details: TermDetails) -> bool:

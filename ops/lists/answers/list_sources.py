@@ -14,7 +14,7 @@ type PreferredLists = Sequence[str | None]
 
 def own_sources(options: ListOptions) -> PreferredLists:
     """A list that has bookings, but no answers under its name, was booked with answers from before format level 7."""
-    return (options.list_name, None) if options.details.booked_lists else (options.list_name,)
+    return (options.list_name, None) if options.details.booked_faculty_ids else (options.list_name,)
 
 
 def rank_records(

@@ -70,7 +70,7 @@ def term_details(
     timed_programs = set[tuple[int, str]]()
     sections = set[tuple[int, str]]()
     listed_sections = set[tuple[int, str]]()
-    booked_lists = set() if list_name else _lists_without_origins(history, term)
+    booked_faculty_ids = set() if list_name else _faculties_without_origins(history, term)
     other_lists = defaultdict[str, set[tuple[str, Hours]]](set)
     requests = _requests_for_row_matching(history, term)
     for booking, origin in requests.items():
@@ -86,7 +86,7 @@ def term_details(
             continue
         listed_sections.update((booking.faculty_id, name) for name in names)
         if origin and origin.list_name == (list_name or ""):
-            booked_lists.add((booking.faculty_id, is_short_event(origin.times) and not origin.is_beside_classes))
+            booked_faculty_ids.add(booking.faculty_id)
         if origin and origin.list_name != list_name:
             course = names[0].removesuffix(f" {requirements.group}")
             other_lists[origin.list_name].update((each, origin.times.hours) for each in (*names, course))
@@ -118,7 +118,7 @@ def term_details(
         frozenset(timed_programs),
         frozenset(sections),
         frozenset(listed_sections),
-        frozenset(booked_lists),
+        frozenset(booked_faculty_ids),
         booked_rooms=find_booked_rooms(requests),
         room_records=find_room_records(requests, list_name),
         stored_names=frozenset(chain(sections, _further_names(history, term, requests))),
@@ -139,15 +139,15 @@ def _further_names(
             yield booking.faculty_id, booking.program
 
 
-def _lists_without_origins(history: RequestHistory, term: str) -> set[tuple[int, bool]]:
-    """Return the `booked_lists` of plain rows without times, and of imports by releases that recorded no origin."""
-    lists = set()
+def _faculties_without_origins(history: RequestHistory, term: str) -> set[int]:
+    """Return the faculties of plain rows without times, and of imports by releases that recorded no origin."""
+    faculty_ids = set()
     for booking in history.bookings(term, [CONFIRMED]):
         if not booking.requirements.has_list_row:
             attribution = history.attribution(booking.number)
             if attribution is None or attribution.import_id:
-                lists.add((booking.faculty_id, is_short_event(booking.requirements)))
-    return lists
+                faculty_ids.add(booking.faculty_id)
+    return faculty_ids
 
 
 def _booked_part(booking: Booking, origin: Origin) -> BookedPart:

@@ -62,10 +62,11 @@ class Case:
 
     @property
     def edited_aspects(self):
-        """The aspects of the fields that were edited. Cancelling or rescheduling a meeting edits no field."""
+        """The aspects of the fields that were edited. Cancelling or rescheduling one of several meetings edits none."""
+        is_event = self.section.endswith("exam") or sum(len(times_of_row(row)) for row in self.former_rows) == 1
         aspects = set()
         for fact, kind in self.edits:
-            if fact.aspect != TIME or kind not in SINGLE_MEETINGS or self.section.endswith("exam"):
+            if fact.aspect != TIME or kind not in SINGLE_MEETINGS or is_event:
                 aspects.add({HOURS: TIME, NEEDS: ROOM}.get(fact.aspect, fact.aspect))
         return aspects
 

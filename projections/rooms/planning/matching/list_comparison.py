@@ -514,7 +514,7 @@ class ListComparison:
             return False
         if not outcome.fit.hours:
             return self._has_no_timed_rows
-        return self._merger.has_coming_meetings(booking)
+        return not self._has_no_timed_rows and self._merger.has_coming_meetings(booking)
 
 
 def _compare_exported_rows(

@@ -198,8 +198,10 @@ def test_guessed_table_keeps_its_names_in_a_new_term_if_a_new_column_tells_nothi
 
 def test_guessed_table_of_exams_does_not_stop_them_because_classes_are_booked(registrar):
     registrar.load(PLAIN)
-    registrar.answer("Course,Section,Date,Start,End\nArt,A,2026-12-15,10:00,12:00\n")
-    assert not registrar.answer("Course,Date,Start,End\nArt,2026-12-15,10:00,12:00\n").unusable_answers
+    registrar.answer("Course,Section,Date,Start,End\nArt,A,2026-12-15,10:00,12:00\n", list_name="exams")
+    assert not registrar.answer(
+        "Course,Date,Start,End\nArt,2026-12-15,10:00,12:00\n", list_name="exams"
+    ).unusable_answers
 
 
 def test_guessed_tables_that_disagree_do_not_stop_a_new_list(registrar):

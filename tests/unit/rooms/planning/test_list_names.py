@@ -137,6 +137,13 @@ def test_requests_without_times_are_not_booked_again_under_a_name(office):
     assert sum(each.state == "confirmed" for each in office.campus.history.bookings(TERM)) == 3
 
 
+def test_lists_with_and_without_times_are_separate(office):
+    for _ in range(2):
+        assert send(CLASSES, COMPLETE).status == 0
+        assert send("Choir,1,80\n", COMPLETE, header="Program,Classrooms,Seats\n").status == 0
+    assert sum(each.state == "confirmed" for each in office.campus.history.bookings(TERM)) == 4
+
+
 def test_skipped_row_concerns_only_its_section(office):
     header = "Faculty,Course,Hours,Active\n"
     send("2,Law,Mo 8-10,Y\n2,Music,Tu 8-10,Y\n", header=header)

@@ -145,7 +145,7 @@ def test_parallel_class_stays_with_its_instructor():
 def test_exam_in_the_first_week_leaves_its_class_alone():
     send(WHOLE[:1])
     Path("exams.csv").write_text("Faculty,Course,Section,Date,Hours\n1,Art,01,2035-09-03,8:00-10:00")
-    by_hand("import", "exams.csv", "--yes")
+    by_hand("import", "exams.csv", "--list", "exams", "--yes")
     assert len(meetings()) == 7
 
 
