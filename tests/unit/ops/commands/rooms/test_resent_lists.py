@@ -224,7 +224,10 @@ def test_member_leaves_its_class_alone(rows, leaving, staying):
 @pytest.mark.parametrize("rows", [SHARED[:1], (SHARED[0], "2,Bio,01,25,Mo 25-26,Large")])
 def test_member_stays_if_its_faculty_is_absent_or_its_row_is_unclear(rows):
     send(SHARED, KEEP, COMBINE)
-    assert_settled(rows, KEEP, COMBINE, COMPLETE)
+    seq = Campus.current.history.seq
+    assert set(changes(rows, KEEP, COMBINE, COMPLETE)) == {"unchanged"}
+    history = Campus.current.history
+    assert list(map(history.event_type, range(seq + 1, history.seq + 1))) == ["RowsLeftOut"] * (len(rows) - 1)
 
 
 def test_member_s_former_faculty_cannot_remove_it():
