@@ -50,8 +50,8 @@ def test_file_takes_replace_but_not_together_with_keep(api, writer):
 @pytest.mark.parametrize("options", [{}, {"keep_rooms": False}])
 def test_new_file_keeps_its_rooms(api, writer, tmp_path, front_end, options):
     system = StudentSystem(writer, tmp_path / "list.csv")
-    system.file.write_text("Course,Students,Hours,Room\nArt,10,Mo 8-10,A-1\nArt,10,We 8-10,A-2\n")
+    system.file.write_text("Course,Section,Hours,Room\nArt,01,Mo 8-10,A-1\nArt,01,We 8-10,A-2\n")
     system.send_file(front_end, faculty=1, **options)
     seq = writer.last_seq()
-    assert system.send_file(front_end, faculty=1) == {"Art": "unchanged"}
+    assert system.send_file(front_end, faculty=1) == {"Art 01": "unchanged"}
     assert (len(booked_classes(writer)), writer.last_seq()) == (1 if options else 2, seq)

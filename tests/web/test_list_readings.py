@@ -55,7 +55,7 @@ def test_browser_keeps_rooms_if_their_column_is_still_empty(site, browse, tmp_pa
 def test_box_is_ticked_as_the_bookings_record(site, browse, tmp_path):
     open_term(site, "recorded", ROOMS, tmp_path)
     (tmp_path / "list.csv").write_text(LIST)
-    site.run("import", tmp_path / "list.csv", "--faculty", 1, "--term", "recorded", "--no-keep-rooms", "--yes")
+    site.run("import", tmp_path / "list.csv", "--faculty", 2, "--term", "recorded", "--no-keep-rooms", "--yes")
     page = browse("/pedir/lista")
     preview(page, LIST, term="recorded")
     for _ in range(2):

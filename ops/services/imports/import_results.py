@@ -351,6 +351,8 @@ class ImportReport:
             yield translate("imports.notes.unbooked", names=names, count=len(first.unbooked))
         if first.has_other_features:
             yield translate("imports.notes.other_features")
+        if first.starts_keeping_rooms:
+            yield translate("imports.notes.starts_keeping_rooms")
         if first.has_other_room:
             yield translate("imports.notes.other_room", room=request.room)
         if DATES in first.postponed:

@@ -239,6 +239,8 @@ class ImportPreview:
         rows |= rows_with_held_rooms(dry_run, open_term, rows)
         rows |= rows_with_clashes(dry_run, open_term, rows, preview.withdrawn_bookings, outcomes, context.history)
         rows |= _rows_with_remaining_conflicts(rows, comparison)
+        for index in comparison.origin_updates:
+            rows[index] = rows[index]._replace(starts_keeping_rooms=index in comparison.rows_that_start_keeping)
         for index in comparison.answers.kept_rows:
             rows[index] = rows[index]._replace(
                 is_kept=True, unbooked=comparison.unbooked_sections([comparison.list_rows[index]])

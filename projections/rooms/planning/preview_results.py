@@ -64,6 +64,7 @@ class PreviewRow(NamedTuple):
     effects: For a changed row, what happens to the meetings of each of its `former` bookings.
     exceptions: The corrections that give its new request the cancelled and moved meetings of the one it replaces.
     is_room_unsuitable: Whether it could not have the room that it names even if that were free.
+    starts_keeping_rooms: Whether it is unchanged, but its booking records that the list now keeps its rooms.
     has_other_room: Whether it names another room than its last import kept, while this import does not keep rooms.
     small_room_seats: The seats of the room that it names, if that room lacks nothing but seats.
     is_over_capacity: Whether it keeps that room anyway.
@@ -128,6 +129,7 @@ class PreviewRow(NamedTuple):
     is_dismissed: bool = False
     is_returning: bool = False
     unbooked: Sequence[str] = ()
+    starts_keeping_rooms: bool = False
 
     @property
     def request(self) -> ImportedRequest:

@@ -67,6 +67,7 @@ class ListComparison:
     - `exchanges`: the groups of rows that replace bookings together
     - `awaiting_rooms`: by index, the bookings that move to their named rooms if those are free
     - `settled_denials`: by index, the denial to dismiss if the row takes over a booking that was made by hand
+    - `rows_that_start_keeping`: the indexes of the rows that keep their rooms, whereas their bookings did not
     - `origin_updates`: by index, the amendments that only record kept rooms or a member's faculty for an unchanged row
     - `handovers`: as in `MovedMeetingMatcher`
     - `meeting_instructors`: the instructors that rows give to moved meetings
@@ -112,6 +113,7 @@ class ListComparison:
         self.awaiting_rooms: dict[int, SupersededAllocation] = {}
         self.settled_denials: dict[int, tuple[int, str]] = {}
         self.origin_updates: dict[int, Amendment] = {}
+        self.rows_that_start_keeping: set[int] = set()
         self.handovers: dict[int, dict[Occurrence, int]] = {}
         self.meeting_instructors: list[MeetingInstructors] = []
         self.meeting_edits: dict[int, MeetingEdits] = {}
@@ -464,6 +466,7 @@ class ListComparison:
             # An older origin without a room may have kept rooms, so it waits for its row's next change.
             new = self._merger.merged_origin(row, booking, ())
             origin = origin._replace(room=new.room, rooms_kept=new.rooms_kept)
+            self.rows_that_start_keeping.add(row.index)
         if origin != old and not comparison.amendment:
             self.origin_updates[row.index] = Amendment(*booking.request.key, origin=origin.to_stored())
 

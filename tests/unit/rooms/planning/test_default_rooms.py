@@ -88,3 +88,11 @@ def test_option_is_suggested_only_for_rooms_that_are_ignored_by_default(office):
     assert not is_suggested(ART, "--dry-run")
     assert not is_suggested(ART, IGNORE)
     assert is_suggested(ART + ZOOLOGY)
+
+
+def test_file_with_its_rooms_written_back_records_a_change_only_with_a_note(office):
+    office.send(ZOOLOGY, IGNORE)
+    header, row = run_command("allocations", "--into", "list.csv").stdout.splitlines(keepends=True)
+    send_unchanged(office, row, header=header)
+    assert office.send(row, KEEP, header=header) == ["unchanged"]
+    assert "now records that the list keeps its rooms" in " ".join(office.results[0]["notes"])
