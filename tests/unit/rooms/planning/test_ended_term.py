@@ -50,7 +50,7 @@ def test_import_is_refused_after_the_last_day(office, rows, options):
 def test_import_for_the_whole_term_changes_an_ended_term(office):
     send(HEADER + ART)
     office.advance(11)
-    assert send(HEADER + LAW, "--whole-term").status == 0
+    assert send(HEADER + LAW, "--whole-term", "--force").status == 0
     assert (len(office.meetings("Art")), len(office.meetings("Law"))) == (0, 10)
 
 
