@@ -61,6 +61,7 @@ class ReplacementTrial:
         self._term = term
         self._rows: dict[int, PreviewRow] = {}  # those of the current attempt
         self._copied_meetings: dict[tuple[str, tuple[str, ...]], set[DatedSpan]] = {}
+        self._last_enrollments: dict[int, int] = {}  # of the rows that are requested with a lower one
         self._first_day = first_day
         self._handed_over = defaultdict[int, set[Occurrence]](set)
         for holders in handovers.values():
@@ -79,8 +80,30 @@ class ReplacementTrial:
         self._rows = dict(rows)
         self._copied_meetings = {}
         self._books_around_dates = books_around_dates
+        self._last_enrollments = {}
+        for index in () if may_release_first else rows:  # no enrollments are copied after a release
+            self._request_lowest_enrollment(index)
         step = self._replace_bookings(list(rows), may_release_first)
+        if step is None:
+            for index, seats in self._last_enrollments.items():
+                self._rows[index] = _with_seats(self._rows[index], seats)
         return step, self._rows
+
+    def _request_lowest_enrollment(self, index: int) -> None:
+        """Request only the seats that every meeting needs, if a person has raised the enrollment from a later date on.
+
+        The larger meetings get their rooms once the old booking has freed them, and so need no second one.
+        """
+        row = self._rows[index]
+        if row.original is not None or len(row.replaced_allocations) != 1:
+            return
+        [allocation] = row.replaced_allocations
+        old = self._dry_run.booking(allocation.faculty_id, allocation.transaction_id).requirements
+        new = row.wish.requirements
+        lowest = min((seats for _, seats in _enrollments_to_copy(old, new, self._first_day)), default=new.seats)
+        if 0 < lowest < new.seats:
+            self._last_enrollments[index] = new.seats
+            self._rows[index] = _with_seats(row, lowest)
 
     def _replace_bookings(self, indexes: Sequence[int], may_release_first: bool) -> ReplacementStep | None:
         dry_run, rows = self._dry_run, self._rows
@@ -178,7 +201,9 @@ class ReplacementTrial:
                     self.refusals[index] = refusal
                     return False
             # The enrollments follow the meetings, so they are copied once those have their final dates.
-            enrollments = _correction_for_enrollments(old, dry_run.booking(*row.wish.key), self._first_day)
+            new = dry_run.booking(*row.wish.key)
+            seats = self._last_enrollments.get(index, new.requirements.seats)
+            enrollments = _correction_for_enrollments(old, new, seats, self._first_day)
             if enrollments is not None and dry_run.apply(self._term, enrollments) is None:
                 corrections.append(enrollments)
         self._rows[index] = row._replace(exceptions=tuple(corrections))
@@ -191,16 +216,27 @@ def _copies_regular_meeting(correction: CorrectPlacements, old: BookingState) ->
     return any(meeting not in old.requirements.dates for meeting in amendment.dates or ())
 
 
+def _with_seats(row: PreviewRow, seats: int) -> PreviewRow:
+    return row._replace(wish=row.wish._replace(fit=row.wish.requirements._replace(seats=seats)))
+
+
+def _enrollments_to_copy(old: Requirements, new: Requirements, first_day: date | None) -> tuple[tuple[str, int], ...]:
+    """Return the `earlier_seats` that concern coming dates, unless the list states a new enrollment."""
+    if not old.earlier_seats or old.seats != new.seats:
+        return ()
+    old_origin = Origin.from_stored(old.origin)
+    new_origin = Origin.from_stored(new.origin)
+    if old_origin and new_origin and old_origin.seats != new_origin.seats == new.seats:
+        return ()
+    return tuple((end, seats) for end, seats in old.earlier_seats if end > str(first_day or ""))
+
+
 def _correction_for_enrollments(
-    old: BookingState, new: BookingState, first_day: date | None
+    old: BookingState, new: BookingState, seats: int, first_day: date | None
 ) -> CorrectPlacements | None:
-    """Return the correction that copies the enrollments of some coming dates, unless the list states a new one."""
-    enrollments = tuple((end, seats) for end, seats in old.requirements.earlier_seats if end > str(first_day or ""))
-    if not enrollments or new.calendar is None or old.requirements.seats != new.requirements.seats:
-        return None
-    old_origin = Origin.from_stored(old.requirements.origin)
-    new_origin = Origin.from_stored(new.requirements.origin)
-    if old_origin and new_origin and old_origin.seats != new_origin.seats == new.requirements.seats:
+    """Return the correction that copies the enrollments of some coming dates. `seats` is that of the last meetings."""
+    enrollments = _enrollments_to_copy(old.requirements, new.requirements._replace(seats=seats), first_day)
+    if not enrollments or new.calendar is None:
         return None
     carried = carry_enrollments(old.requirements._replace(earlier_seats=enrollments), new.requirements, new.calendar)
     if carried == new.requirements:  # an interrupted import has copied them

@@ -106,6 +106,21 @@ def test_only_the_larger_meetings_have_the_large_room(office, faculty, weekday):
     assert sizes_and_rooms(office, weekday) == ["20 Small", "20 Small", "80 Large"]
 
 
+def test_new_faculty_needs_no_second_room_for_the_larger_meetings(office):
+    send(office, 1, "Mo 8-10")
+    change(office, "--seats", 80, "--from", day(5))
+    assert send(office, 2, "Mo 8-10", "--replace") == ["changed"]
+    assert sizes_and_rooms(office, "Mo") == ["20 Small", "20 Small", "80 Large"]
+
+
+def test_smaller_meetings_take_no_large_room_if_their_former_one_is_taken(office):
+    send(office, 1, "Mo 8-10")
+    change(office, "--seats", 80, "--from", day(5))
+    office.run("request", "Talks", 1, 0, "--faculty", 1, "--need", "Small", "--when", "Mo 10-12")
+    send(office, 2, "Mo 10-12", "--replace")
+    assert sizes_and_rooms(office, "Mo") == ["20 Medium", "20 Medium", "80 Large"]
+
+
 def test_added_weekday_prefers_the_room_that_most_meetings_have(office):
     send(office, 1, "Mo 8-10")
     change(office, "--seats", 80, "--from", day(9))

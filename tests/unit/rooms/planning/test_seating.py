@@ -210,6 +210,17 @@ def test_import_seats_the_classes_that_it_changed_before_an_interruption(office,
     assert call_count >= 4
 
 
+def test_raised_enrollment_keeps_its_room_wherever_a_change_of_faculty_stops(office):
+    send(office, ART.format(20, "Mo 8-10"))
+    change(office, "--seats", 80, "--from", day(5))
+    rows = "2,Art,20,Mo 8-10,50001\n"
+    for call_count in interrupted_imports(office, rows, "--replace"):
+        send(office, rows, "--replace")
+        assert [each.size for each in office.meetings("Art")] == [20] * 4 + [80] * 6, call_count
+        assert [each for each in office.meetings("Art") if each.seats < each.size] == [], call_count
+    assert call_count >= 4
+
+
 def stop_before_seating(office, rows):
     for _ in interrupted_imports(office, rows):
         if office.meetings("Art")[0].size == 45:
@@ -232,12 +243,14 @@ def test_continued_import_reports_its_seating_and_is_undone_as_one(office):
     assert office.meetings("Art") == before
 
 
-def import_as_faculty(rows):
+def import_as_faculty(rows, **fields):
     caller = Caller("")
     options = ListOptions(TERM, caller.config.faculty_names(), details=term_details(caller.history, None, TERM))
     listed = read_list((HEADER + rows).encode(), options)
     actor = Actor.with_key(principals.faculty(1))
-    job = ListImport(LocalImportLog(caller.log), caller.config, actor, TERM, listed, ImportOptions(replaces=None))
+    job = ListImport(
+        LocalImportLog(caller.log), caller.config, actor, TERM, listed, ImportOptions(replaces=None), **fields
+    )
     assert job.plan().options.is_past_locked
     sender = Sender(caller.config, SenderIdentity(principals.faculty(1)))
     job.send(job.prepare_submission(sender), is_unattended=True)
@@ -251,6 +264,8 @@ def test_faculty_continues_an_import_while_the_past_is_locked(office):
         import_as_faculty(GROWN)
     [meeting] = office.meetings("Art", day(3, "Th"))
     assert (meeting.size, meeting.rooms) == (45, ("Small",))
+    import_as_faculty(GROWN, has_faculty_key=lambda _: False)
+    assert rooms_on(office, "Th") == {"Small"}
     import_as_faculty(GROWN)
     assert [office.rooms("Art", day(week, "Th")) for week in (1, 3)] == [["Small"], ["Medium"]]
 
