@@ -26,8 +26,8 @@ ANA, BO = "ana@example.edu", "bo@example.edu"
 TO_ANA, TO_BO, TO_FACULTY = f"owner:{ANA}", f"owner:{BO}", "faculty:1"
 
 
-def row(course="Art", hours="Tu Th 8-10", room="Medium", account=ANA, students=10, faculty=1):
-    return f"{faculty},{course},01,{hours},{room},{account},{students}"
+def row(course="Art", hours="Tu Th 8-10", room="Medium", account=ANA, students=10, faculty=1, code=""):
+    return f"{faculty},{course},01,{hours},{room},{account},{students},{code}"
 
 
 WHOLE, TUESDAY = row(), row(hours="Tu 8-10")
@@ -47,7 +47,8 @@ class Term:
         self.campus, self.now = campus, now
 
     def send(self, *rows, status=0):
-        Path("list.csv").write_text("\n".join(["Faculty,Course,Section,Hours,Room,accounts,Students", *rows]))
+        header = "Faculty,Course,Section,Hours,Room,accounts,Students,Cross-listing"
+        Path("list.csv").write_text("\n".join([header, *rows]))
         return self.run("import", "list.csv", "--keep-rooms", "--cross-listed", "--release-missing", status=status)
 
     def run(self, *words, status=0):
@@ -122,14 +123,14 @@ def test_division_names_the_day_that_it_drops_and_its_undo_adds(term):
 def test_cross_listing_and_separating_concern_only_the_section_that_moves(term):
     apart = WHOLE, row("Bio", room="Large", account=BO, faculty=2)
     term.send(*apart)
-    mail = term.send(WHOLE, row("Bio", account=BO, faculty=2))
+    mail = term.send(row(code="XL17"), row("Bio", account=BO, faculty=2, code="XL17"))
     assert summarize(mail) == dict.fromkeys((TO_BO, "faculty:2"), "Tue Thu Medium Previously Tue Thu Large")
     recipients = TO_BO, "faculty:2", TO_FACULTY  # the shared booking was the first faculty's
     assert summarize(term.send(*apart)) == dict.fromkeys(recipients, "Tue Thu Large Previously Tue Thu Medium")
 
 
 def test_member_that_leaves_or_returns_concerns_only_its_lecturer(term):
-    term.send(WHOLE, row("Bio", account=BO))
+    term.send(row(code="XL17"), row("Bio", account=BO, code="XL17"))
     assert summarize(term.send(WHOLE)) == {TO_BO: "no longer Tue Thu"}
     assert summarize(term.run("undo-import")) == {TO_BO: "now Tue Thu Medium"}
 
@@ -215,7 +216,7 @@ def test_class_that_becomes_a_lab_is_not_cancelled(term, account):
     def send(hours, labs):
         rows = f"Faculty,Course,Section,Hours,accounts,Labs\n1,Art,01,{hours},{account},{labs}"
         Path("list.csv").write_text(rows)
-        return term.run("import", "list.csv", "--release-missing")
+        return term.run("import", "list.csv", "--release-missing", "--force")
 
     send("Tu 8-10", 0)
     mail = send("We 8-10", 1)
