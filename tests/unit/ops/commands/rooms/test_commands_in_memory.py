@@ -8,8 +8,10 @@ import pytest
 
 from ops.lab.scratch_directory import find_free_base_port
 from ops.services.bookings import swaps
+from ops.services.bookings.denials import find_offers
 from projections.rooms.audit.checker import check_rooms
 from projections.rooms.queries.pending_decisions import open_denials
+from projections.rooms.queries.shortfalls import RemedyKind
 from tests.laws.calls import make_call
 from tests.laws.campus import OPEN_TERM, ROOM_LIST, TERM, opened_campus, run_command
 from tests.laws.timetable import read_timetable
@@ -172,8 +174,10 @@ def test_offer_settles_only_the_denial_that_it_answers(campus, chosen):
     run_command("import", "exams.csv", "--yes")
     denials = open_denials(campus.history, TERM)
     assert len(denials) == 2
-    denied_id = campus.history.booking(denials.pop(chosen)).transaction_id
-    assert make_call("accept_offer", "", denied_id, 0, "offer").status == 0
+    denied = campus.history.booking(denials.pop(chosen))
+    offers = [remedy.kind for remedy in find_offers(campus.history, denied).values()]
+    choice = offers.index(RemedyKind.OTHER_TIME)
+    assert make_call("accept_offer", "", denied.transaction_id, choice, "offer").status == 0
     assert open_denials(campus.history, TERM) == denials
     assert make_call("undo_offer", "", "offer").status == 0
     assert len(open_denials(campus.history, TERM)) == 2
