@@ -8,12 +8,17 @@ from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.queries.import_changes import ImportChange, Obstacle
 
 
+def action_key(change: ImportChange) -> str:
+    """Return the key of a change's action in the translations. A section that had no room gets none back."""
+    return "reopen" if change.reopens_denial else change.action
+
+
 def import_change_in_words(change: ImportChange, translate: Translations) -> str:
     """Say what the undo does with a booking, and which of its past meetings it changes."""
     if change.obstacle:
         return translate(f"import_undo.obstacles.{change.obstacle}")
     return "; ".join(
-        (translate(f"import_undo.actions.{change.action}"), *altered_past_in_words(change.past, translate))
+        (translate(f"import_undo.actions.{action_key(change)}"), *altered_past_in_words(change.past, translate))
     )
 
 

@@ -43,7 +43,9 @@ def result_reason_in_words(
     if reason.has_taken_dates or reason.is_over_capacity:
         return " ".join(sentences)  # the number of free rooms did not decide it
     people = reason.fit.headcount if reason.fit and not (reason.asked_classrooms or reason.asked_labs) else 0
-    if reason.code in (NOT_ENOUGH, FEWER):
+    if reason.largest_seats and reason.fit:
+        sentences.append(translate("details.too_small", seats=reason.fit.seats, most=reason.largest_seats))
+    elif reason.code in (NOT_ENOUGH, FEWER):
         key, count = ("not_enough_seats", people - reason.seats) if people else ("not_enough", reason.missing)
         sentences.append(translate(f"reason.{key}", left=rooms_left_text, count=count))
         if reason.shared:

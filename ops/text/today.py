@@ -35,7 +35,7 @@ def _date_relative_to_today(today: date, day: date, translate: Translations) -> 
 
 
 def section_problem_in_words(section: PendingSection, translate: Translations) -> str:
-    """Say when a section lacks a room, by how much it exceeds it, who else has it, or which person was removed."""
+    """Say when a section lacks a room, why its room is unsuitable, who else has it, or which person was removed."""
     if section.removed_account:
         return (
             f"{section.removed_account}, {meetings_in_words(section.when, translate) or translate('reason.all_week')}"
@@ -44,6 +44,8 @@ def section_problem_in_words(section: PendingSection, translate: Translations) -
         key = "today.collision" if section.other_name else "today.collision_closed"
         problem = translate(key, room=section.room.id, name=section.other_name, term=section.other_term)
         return f"{problem}: {meetings_in_words(section.when, translate) or translate('reason.all_week')}"
+    if section.lost_features and section.room is not None:
+        return translate("terms.lacks_feature", room=section.room.id, feature=", ".join(section.lost_features))
     if section.unseated:
         return _unseated_in_words(section, translate)
     if section.room is not None:

@@ -1,5 +1,6 @@
 """Pages that need the processes of `aulario up`: its sign-in link and a failover."""
 
+import re
 import signal
 
 from playwright.sync_api import expect
@@ -23,3 +24,19 @@ def test_unknown_outcome_is_retried_until_the_single_result_arrives(site, visit)
     site.cluster.thaw()
     expect(page.locator("h1")).to_have_text("Astronomía recibió 4 aulas")
     assert [row["program"] for row in site.rows("allocations")].count("Astronomía") == 1
+
+
+def test_open_preview_says_that_a_restart_ended_it(site, visit):
+    pages = {"has expired": visit("/pedir/lista", language="en"), "ya no está disponible": visit("/pedir/lista")}
+    content = b"Faculty,Course,Hours\n1,Art,Mo 8-10\n"
+    for page in pages.values():
+        page.set_input_files("#archivo", {"name": "art.csv", "mimeType": "text/csv", "buffer": content})
+        page.click("main button.main")
+        expect(page.locator("#counts")).to_be_visible()
+    site.cluster.kill(site.cluster.wait_alive(site.url)["pid"])
+    site.restart_web_server()
+    for notice, page in pages.items():
+        expect(page.locator("h1")).to_contain_text(notice)
+        # A page that still had its old place would be refused, and would fetch itself again and again.
+        expect(page.locator("#live")).to_have_text(re.compile("Live|En vivo"))
+    visit.complaints.clear()  # the browser logged the failed connections

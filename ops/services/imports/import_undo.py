@@ -85,8 +85,7 @@ def plan_undo(state: Fold, imported: ImportChanges, actors: Mapping[int, str]) -
     changes: list[ImportChange] = []
     denials: list[ImportChange] = []
     for change in imported.changes:
-        is_denial = change.action == UndoAction.REINSTATE and not change.released_seq
-        (denials if is_denial else changes).append(change)
+        (denials if change.reopens_denial else changes).append(change)
     while True:
         plan = _UndoAttempt(start.copy(), imported.term, actors).run(changes)
         # A section must end up with either its old or its new booking. Keeping one may block further rooms.

@@ -14,14 +14,18 @@ from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.headcount import unseated_people
 from projections.rooms.domain.name_matching import find_similar_term
 from projections.rooms.domain.requested_dates import seats_during
-from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.years import first_day_in_name
 from projections.rooms.events import SAMPLES_REPLACED
 from projections.rooms.history.columns import RELEASED
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.policies.best_fit import rooms_suitable_for
-from projections.rooms.queries.catalog_preview import CatalogPreview, preview_catalog, requests_losing_rooms
+from projections.rooms.queries.catalog_preview import (
+    CatalogPreview,
+    find_blocked_rooms,
+    preview_catalog,
+    requests_losing_rooms,
+)
 from projections.rooms.queries.event_log import EventLogReader
+from projections.rooms.queries.lost_features import has_feature
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.requests import RequestLifecycle, RequestQuery
 from projections.rooms.queries.years import is_year
@@ -87,8 +91,14 @@ def _describe_changes(
         "missing": [name for name in old if name not in new],
         "changed": [f"{name}: {text}" for name, text in differences.items() if text],
         "unsuited": list(_unsuited_classes(history, term, catalog, new_ids, translate)),
+        "occupied": list(_occupied_rooms(history, term, catalog, new_ids)),
     }
     return {kind: lines for kind, lines in changes.items() if lines}
+
+
+def _occupied_rooms(history: RequestHistory, term: str, new: Catalog, new_ids: Mapping[str, str]) -> Iterator[str]:
+    for room, numbers in find_blocked_rooms(history, term, new, new_ids).items():
+        yield f"{room}: {', '.join(history.booking_by_number(number).name for number in numbers)}"
 
 
 def _differences(old: Room, new: Room, translate: Translations) -> Iterator[str]:
@@ -121,15 +131,17 @@ def _unsuited_classes(
             remaining_times = when.times & when.calendar.days(today()) if when.calendar else when.times
             if name not in new.ids or not remaining_times:
                 continue
-            old_room = old.rooms[old.ids.index(old_id)]
-            room = new.rooms[new.ids.index(name)]
+            old_position = old.ids.index(old_id)
+            position = new.ids.index(name)
+            old_room = old.rooms[old_position]
+            room = new.rooms[position]
             old_seats, seats = old_room.seats, room.seats
             old_rooms[old_room] = new_rooms[room] = remaining_times
             students = seats_during(section.fit, remaining_times, when.calendar)
             if 0 < seats < students and seats != old_seats:  # 0 is an unknown capacity
                 problems.append(translate("imports.room_too_small", room=name, students=students, seats=seats))
             for feature in section.fit.needs:
-                if _has_feature(old, old_id, feature) and not _has_feature(new, name, feature):
+                if has_feature(old, old_position, feature) and not has_feature(new, position, feature):
                     problems.append(translate("terms.lacks_feature", room=name, feature=feature))
         headcount = history.booking_by_number(section.request).headcount
         before = max(unseated_people(headcount, old_rooms), default=0)
@@ -138,10 +150,6 @@ def _unsuited_classes(
             problems.append(translate("today.unseated", count=after, people=headcount))
         if problems:
             yield f"{section.name} ({'; '.join(problems)})"
-
-
-def _has_feature(catalog: Catalog, room: str, feature: str) -> bool:
-    return bool(rooms_suitable_for(catalog, Requirements(needs=(feature,))) >> catalog.ids.index(room) & 1)
 
 
 def ends_import_undo(history: RequestHistory, rooms: TermRoomList) -> bool:

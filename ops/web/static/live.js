@@ -3,6 +3,7 @@
 // An element with an id and data-live="KIND/" or "KIND/NAME" is refetched when a matching change arrives.
 // A hidden page waits until it is shown, and many open pages take turns (see ops/web/live_updates.py).
 // A page with data-each-second is polled while it is visible, for data that has no live updates.
+// A page with data-expires exists only in the server's memory, and is replaced by the error page once it is gone.
 // A page script can apply changes itself with on("KIND", change => …); `change` holds the new state.
 
 import { hasText, isSubmitting } from "/static/forms.js";
@@ -109,9 +110,11 @@ async function fetchAnew({ mayShare = false } = {}) {
     try {
       const address = location.href;
       const answer = await fetched(address, headers);
-      const page = answer?.ok && new DOMParser().parseFromString(await answer.text(), "text/html");
+      const isGone = answer?.status === 404;
+      const page = (answer?.ok || isGone) && new DOMParser().parseFromString(await answer.text(), "text/html");
       if (location.href !== address) isWanted = true; // the address changed during the fetch
       else if (isSubmitting()) isWanted = true;
+      else if (isGone) showGone(page);
       else if (page) replace(page);
     } catch {
       isWanted = needsOwn = true; // server unreachable: retry after the pause
@@ -119,6 +122,13 @@ async function fetchAnew({ mayShare = false } = {}) {
     await rest(REST_MS);
   }
   isFetching = false;
+}
+
+/** Handle a page that no longer exists. `fresh` is the error page. */
+function showGone(fresh) {
+  place = fresh.body.dataset.place ?? place; // the server refuses a WebSocket that keeps an outdated place
+  const notice = fresh.querySelector("main");
+  if (notice && document.querySelector("[data-expires]")) document.querySelector("main").replaceWith(notice);
 }
 
 function replace(fresh) {

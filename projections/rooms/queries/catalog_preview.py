@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.catalog import Catalog, CatalogInvalid
 from projections.rooms.domain.name_matching import find_renamed_rooms, guess_renamed_rooms
 from projections.rooms.history.store import RequestHistory
 
@@ -39,6 +39,29 @@ def preview_catalog(
     return CatalogPreview(
         names, guess_renamed_rooms(old_catalog, listed, names, occupied_rooms), is_sample=False, losing=0
     )
+
+
+def find_blocked_rooms(
+    past: RequestHistory, name: str, listed: Catalog, new_ids: Mapping[str, str]
+) -> dict[str, list[int]]:
+    """Return the occupied rooms that a list removes or turns into another kind, with the numbers of their requests.
+
+    The primary refuses such a list, unless the rooms are samples.
+    """
+    term = past.terms[name]
+    old = term.catalog
+    holders = sorted(past.room_occupants(term, past.seq))
+    if old.is_sample or not holders:
+        return {}
+    try:
+        new = old.with_room_list(listed, new_ids)
+    except CatalogInvalid:  # the primary refuses the list with that reason
+        return {}
+    numbers_by_room: dict[str, set[int]] = {}
+    for holder in holders:
+        if not new.has_unchanged_room(holder.position, old):
+            numbers_by_room.setdefault(old.ids[holder.position], set()).add(past.booking(holder.row).number)
+    return {room: sorted(numbers) for room, numbers in numbers_by_room.items()}
 
 
 def requests_losing_rooms(

@@ -205,6 +205,7 @@ class ResultExplanation(NamedTuple):
     - `is_over_capacity`: whether an operator chose it although it has too few seats. Free rooms are then of any size
     - `seats`: for a spread request, the seats that it got, or the most that were free. If too few, `missing` is 1
     - `has_taken_dates`: whether it got a room that was taken on some of its dates. That room does not count as free
+    - `largest_seats`: if every room of the term had too few seats, those of the largest one
     """
 
     code: str
@@ -228,6 +229,7 @@ class ResultExplanation(NamedTuple):
     is_over_capacity: bool = False
     seats: int = 0
     has_taken_dates: bool = False
+    largest_seats: int = 0
 
 
 def build_explanation(chronicle: RequestHistory, number: int) -> ResultExplanation:
@@ -269,8 +271,10 @@ def build_explanation(chronicle: RequestHistory, number: int) -> ResultExplanati
         reserved_rooms = suitable_vacant & reserved_for_others(catalog, faculty_id, parameters.labs, requirements)
 
     unavailable: Sequence[UnavailableRooms] = ()
-    omitted_count = shared_count = 0
+    omitted_count = shared_count = largest_seats = 0
     if missing_count:
+        if booking.room_count and not rooms_suitable_for(catalog, Requirements(seats=requirements.seats)):
+            largest_seats = max((room.seats for room in catalog.current_rooms), default=0)
         suitable_rooms = rooms_suitable_for(catalog, requirements) & allowed_rooms
         occupied_rooms = suitable_rooms & ~available_rooms(catalog, free_rooms, requirements)
         listed_rooms = catalog.mask(islice(_non_overlapping_rooms(catalog, occupied_rooms, parameters), SHOWN_MAX))
@@ -310,6 +314,7 @@ def build_explanation(chronicle: RequestHistory, number: int) -> ResultExplanati
         is_over_capacity=parameters.policy == OVER_CAPACITY,
         seats=seats,
         has_taken_dates=has_taken_dates,
+        largest_seats=largest_seats,
     )
 
 

@@ -83,6 +83,10 @@ class ImportChange(NamedTuple):
     past: tuple[Occurrence, ...] = ()
     kept: tuple[Occurrence, ...] = ()
 
+    @property
+    def reopens_denial(self) -> bool:
+        return self.action == UndoAction.REINSTATE and not self.released_seq
+
 
 class ImportChanges(NamedTuple):
     """The changes that are left to undo. `first_seq` is the import's first event.

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.denial_trace import DenialTrace
 
 
 class ImportSummary(NamedTuple):
@@ -61,5 +62,9 @@ def summarize_import(history: RequestHistory, logged: LoggedImport) -> ImportSum
         if kind == "Reserved" and (answer_seq := booking.at(history.seq).answered_seq):
             kind = history.event_type(answer_seq)
         changes.add((kind, booking.number))
+    if any(kind == "Denied" for kind, _ in changes):  # an import that plans again repeats its denied requests
+        requests = [history.booking_by_number(number) for number in sorted({number for _, number in changes})]
+        successors = DenialTrace(requests).successors
+        changes -= {("Denied", number) for number in successors}
     faculty_ids = {step.after.faculty_id for step in steps}
     return ImportSummary(steps[0].after.term.name, faculty_ids, Counter(kind for kind, _ in changes))

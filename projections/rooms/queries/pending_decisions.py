@@ -23,6 +23,7 @@ from projections.rooms.policies.best_fit import best_fit
 from projections.rooms.policies.fewest_rooms import choose_by_fit, rooms_for_headcount
 from projections.rooms.queries.availability import Availability
 from projections.rooms.queries.denial_trace import DenialTrace
+from projections.rooms.queries.lost_features import find_lost_features
 from projections.rooms.queries.placements import PlacedSection, PlacementQuery, RoomShortage
 from projections.rooms.queries.room_uses import RoomUse, occupants, uses_in_other_terms
 from projections.rooms.queries.unplaced_meetings import UnplacedMeetings
@@ -31,15 +32,16 @@ from projections.rooms.queries.upcoming import are_meetings_over, first_remainin
 NO_ROOM: Final = "no_room"
 SOME_DATES: Final = "no_room_on_some_dates"
 OVER_CAPACITY: Final = "over_capacity"
+LACKS_FEATURE: Final = "lacks_feature"
 CLOSED_ROOM: Final = "closed_room"
 COLLISION: Final = "room_in_other_term"
 """Older releases could give one room to two terms at once."""
 REMOVED_PERSON: Final = "removed_person"
-KINDS: Final = (NO_ROOM, SOME_DATES, OVER_CAPACITY, CLOSED_ROOM, COLLISION, REMOVED_PERSON)
+KINDS: Final = (NO_ROOM, SOME_DATES, OVER_CAPACITY, LACKS_FEATURE, CLOSED_ROOM, COLLISION, REMOVED_PERSON)
 
 
 class PendingSection(NamedTuple):
-    """A section that needs a room, a larger one, one that no other term uses, or a removed person's successor.
+    """A section that needs a room, a better one, one that no other term uses, or a removed person's successor.
 
     fit                its requirements; if it is over capacity, with the largest enrollment at `when`
     when               the remaining meetings that this concerns
@@ -53,6 +55,7 @@ class PendingSection(NamedTuple):
     removed_account    the removed person who teaches at `when`, or who asked for the room
     unseated           the most people of its headcount who lack a seat. `fit.seats` is then the headcount
     has_free_dates     whether a room is free for some of its meetings without one, although there are no `free_rooms`
+    lost_features      the required features that `room` has lost
     """
 
     kind: str
@@ -73,6 +76,7 @@ class PendingSection(NamedTuple):
     removed_account: str = ""
     unseated: int = 0
     has_free_dates: bool = False
+    lost_features: tuple[str, ...] = ()
 
     @property
     def could_get_room(self) -> bool:
@@ -118,6 +122,8 @@ def pending_decisions(
                 kind=section.kind, granted=section.granted, room=None
             )
     candidates += crowded.values()
+    for booking, room, features, when in find_lost_features(history, term):
+        candidates.append(_pending_booking(LACKS_FEATURE, booking, when)._replace(room=room, lost_features=features))
     candidates += _cross_term_collisions(history, term)
     candidates += _sections_of_removed_people(history, term, today, minute)
     for placed_section in query.over_capacity_sections():

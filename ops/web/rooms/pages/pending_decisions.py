@@ -127,7 +127,9 @@ def _section_row(
         ):
             swap = own_swap
             action = "swap"
-            url = _swap_url(section) or url
+            url = _move_url(section) or url
+        elif section.lost_features:
+            action, url = "move", _move_url(section) or url
         elif section.room is not None and not section.free_rooms:
             action, url = "change", f"{url}/cambiar"
         else:  # the page of a denied request explains what would have got it a room
@@ -140,8 +142,8 @@ def _section_row(
     return DecisionRow(name, detail, action, url, dismiss_url=dismiss_url, title=title)
 
 
-def _swap_url(section: PendingSection) -> str:
-    """Return the URL of the page that lists the swaps for the remaining crowded meetings, if they have dates."""
+def _move_url(section: PendingSection) -> str:
+    """Return the URL of the page that lists rooms and swaps for a section's remaining meetings, if they have dates."""
     meetings = [meeting for meeting in section.when.occurrences() if not has_ended(meeting)]
     if not meetings or section.room is None:
         return ""

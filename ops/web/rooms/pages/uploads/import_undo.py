@@ -16,7 +16,7 @@ from ops.services.errors import Forbidden
 from ops.services.imports.errors import ImportNotFound, ImportRefused
 from ops.services.imports.undo_sending import UndoPreview, may_undo_import
 from ops.text.actors import person_in_words
-from ops.text.import_undo import import_change_in_words, kept_meetings_in_words
+from ops.text.import_undo import action_key, import_change_in_words, kept_meetings_in_words
 from ops.web.actions.commands import SETTLE_PATIENCE_S
 from ops.web.actions.import_undo import UndoJob
 from ops.web.actions.page_action import PageAction
@@ -92,7 +92,7 @@ def build_routes(config: ClusterConfig, follower: LogFollower) -> Sequence[PageR
             term=imported.term,
             imported_us=history.ts_us(imported.first_seq),
             importer=person_in_words(history, imported.first_seq, translate),
-            counts=Counter(change.action if change.obstacle is None else "left_alone" for change in changes),
+            counts=Counter(action_key(change) if change.obstacle is None else "left_alone" for change in changes),
             changes=[(change, import_change_in_words(change, translate)) for change in changes],
             restores_questions=plan.restores_questions,
             kept=kept_meetings_in_words(changes, translate),
