@@ -79,6 +79,10 @@ class Campus:
         for batch in batches:
             fold(self.driver.machine, batch)
 
+    def event_types_after(self, seq):
+        history = self.history
+        return [history.event_type(each) for each in range(seq + 1, history.seq + 1)]
+
     def copy(self):
         return Campus(self.driver.machine, self.driver.batches, self.now)
 

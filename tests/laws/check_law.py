@@ -39,6 +39,6 @@ def _unexcused_cases(change):
 
 
 def _excuses(exception, case):
-    """A result that is wrong, or that the tester cannot follow, may well be stopped."""
-    is_right = not (exception.is_known_fault or exception.ends_history or exception.skips_section)
+    """A result that the tester cannot follow may well be stopped."""
+    is_right = not (exception.ends_history or exception.skips_section)
     return is_right and case.law in exception.laws and exception.applies(case)

@@ -50,11 +50,11 @@ class History:
     `accepted` counts the steps that logged something, and `stopped_count` the sections that an import's check stopped.
     """
 
-    def __init__(self, empty_campus, *, allows_known_faults=True):
+    def __init__(self, empty_campus):
         ID_SOURCE.seed("steps")
         self.story, self.steps, self.failure, self._is_over = Story(empty_campus), [], None, False
         self.tried, self.accepted, self.exceptions = Counter(), Counter(), Counter()
-        self.allows_known_faults, self.shell_lines = allows_known_faults, []
+        self.shell_lines = []
         self.laws = ALL_LAWS
         self.stopped_count = 0
         self._skipped = set()
@@ -97,7 +97,7 @@ class History:
 
     def _fail_again(self, steps, laws):
         """Return the history of these steps if it fails like this one."""
-        other = type(self)(self.story.empty_campus, allows_known_faults=self.allows_known_faults)
+        other = type(self)(self.story.empty_campus)
         other.replay(steps, [law for law in self.laws if law in laws])
         return other if other.failure and other.failure.is_like(self.failure) else None
 
@@ -131,8 +131,7 @@ class History:
         if law in PROGRESS_LAWS and case.is_stopped:  # the law `check` decides whether that was right
             return
         for exception in EXCEPTIONS:
-            is_allowed = self.allows_known_faults or not exception.is_known_fault
-            if is_allowed and law in exception.laws and exception.applies(case):
+            if law in exception.laws and exception.applies(case):
                 self.exceptions[exception.reason] += 1
                 self._is_over = exception.ends_history
                 if exception.skips_section and case.section:

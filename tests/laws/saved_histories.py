@@ -10,7 +10,7 @@ from tests.unit.ops.command import json_lines
 SAVED = Path(__file__).parent / "saved"
 
 
-def replay_saved(path, *, allows_known_faults=True):
+def replay_saved(path):
     history_class = SpellingHistory if path.stem.startswith("spelling-") else History
     with opened_campus() as campus:
-        return history_class(campus, allows_known_faults=allows_known_faults).replay(json_lines(path.read_text()))
+        return history_class(campus).replay(json_lines(path.read_text()))

@@ -13,7 +13,6 @@ import pytest
 from ops.lab.scratch_directory import find_free_base_port
 from tests.laws.campus import opened_campus, run_command
 from tests.laws.exam_generator import WEIGHTS, ExamGenerator
-from tests.laws.exceptions import EXCEPTIONS
 from tests.laws.generator import FIXED_SEEDS, KINDS, Generator
 from tests.laws.histories import History
 from tests.laws.saved_histories import SAVED, replay_saved
@@ -57,17 +56,11 @@ def test_saved_history(path):
 @pytest.mark.slow
 @pytest.mark.parametrize("path", UNFIXED, ids=lambda path: path.stem)
 def test_unfixed_history_fails_at_its_last_step(path):
-    history = replay_saved(path, allows_known_faults=False)
+    history = replay_saved(path)
     assert history.failure, f"the fault is fixed; move its history to {SAVED}"
     assert not history.failure.is_crash, history.failure
     assert history.steps == json_lines(path.read_text()), describe_failure(history)
     pytest.xfail(str(history.failure))
-
-
-@pytest.mark.slow
-def test_every_known_fault_has_an_unfixed_history():
-    excused = {reason for path in UNFIXED for reason in replay_saved(path).exceptions}
-    assert {each.reason for each in EXCEPTIONS if each.is_known_fault} <= excused
 
 
 @pytest.mark.slow

@@ -129,8 +129,8 @@ def _describe_fields(body: Mapping[str, Any], calendar: TermCalendar | None) -> 
 
 def _describe_field(name: str, value: Any) -> str:
     match name, value:
-        case "rooms", list():
-            return f"{len(value)} rooms"
+        case "rooms" | "rows", list():
+            return format_count(len(value), name.removesuffix("s"))
         case _, list() if name in ROOM_LISTS:
             return f"{name} {abbreviate_room_ids(value)}"
         case "deadline", _:

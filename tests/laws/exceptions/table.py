@@ -1,4 +1,4 @@
-"""The table of exceptions, and the decorators that fill it."""
+"""The table of exceptions, and the decorator that fills it."""
 
 from collections.abc import Callable
 from typing import NamedTuple
@@ -15,21 +15,15 @@ class Exemption(NamedTuple):
     applies: Callable
     ends_history: bool
     skips_section: bool
-    is_known_fault: bool
 
 
 EXCEPTIONS = []
 
 
-def allows(laws, reason, *, ends_history=False, skips_section=False, is_known_fault=False):
+def allows(laws, reason, *, ends_history=False, skips_section=False):
     """Add a condition to the table. `laws` has keys of `LAWS` and `SAMPLED_LAWS`."""
 
     def add(applies):
-        EXCEPTIONS.append(Exemption(laws.split(), reason, applies, ends_history, skips_section, is_known_fault))
+        EXCEPTIONS.append(Exemption(laws.split(), reason, applies, ends_history, skips_section))
 
     return add
-
-
-def known_fault(laws, reason):
-    """Like `allows`, for behavior that is wrong. `saved/unfixed` has a history for each."""
-    return allows(laws, reason, is_known_fault=True)

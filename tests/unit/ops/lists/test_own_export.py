@@ -112,7 +112,7 @@ def test_edit_that_cannot_be_applied_exactly_is_left_out(campus, program):
     [unclear] = [row for row in outcome.rows if row["change"] != "unchanged"]
     assert unclear["line"] == rows.index(row_of(rows, program)) + 2
     assert "change the booking itself" in outcome.stderr
-    assert (outcome.status, campus.history.seq) == (1, seq)
+    assert (outcome.status, campus.event_types_after(seq)) == (1, ["RowsLeftOut"])
 
 
 def test_unchanged_workbook_logs_nothing(campus):
@@ -142,4 +142,4 @@ def test_rows_of_another_term_are_left_out(campus):
     assert send_rows([row_of(export(), "Plain")], "--term", "Next").status == 0
     seq = campus.history.seq
     assert "belongs to the term Next" in send_rows(export()).stdout
-    assert campus.history.seq == seq
+    assert campus.event_types_after(seq) == ["RowsLeftOut"]
