@@ -314,15 +314,16 @@ def copy_shows_reported_rooms(change):
         if result["line"] and result["status"] == "ACCEPTED":
             row = copy[result["line"]]
             reported = set(result["rooms"])
-            if _has_lost_coming_meetings(change, row):  # the import reports the rooms of past ones
+            if _has_lost_coming_meetings(change, row, result):  # the import reports the rooms of past ones
                 reported = set()
             if not any(_shows_rooms(copy[line], reported) for line in _lines_of_result(change, result["line"])):
                 text = f"the import reported {sorted(reported)} for line {result['line']}, but --into shows {row}"
                 yield Violation(text, section_of_row(row), result)
 
 
-def _has_lost_coming_meetings(change, row):
-    has_room = any(each.rooms for each in change.coming(change.after) if each.section == section_of_row(row))
+def _has_lost_coming_meetings(change, row, result):
+    numbers = {each.number for each in change.story.campus.history.bookings_with_id(result["transaction_id"])}
+    has_room = any(each.rooms for each in change.coming(change.after) if each.number in numbers)
     return not has_room and row["Aulario note"] == "the remaining meetings were cancelled"
 
 
