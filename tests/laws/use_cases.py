@@ -77,7 +77,10 @@ class UseCases:
         name = ("--list", listed.name) if listed.name else ()
         # The laws know a list's choice only from its options, whereas the default depends on its bookings.
         rooms = () if "--keep-rooms" in options else ("--no-keep-rooms",)
-        words = "import", "list.csv", "--yes", *NEW_VERSION, *name, *options, *rooms, *JSON
+        # A row without dates is weekly, which the import would ask about if most other rows have a single date.
+        has_undated_row = "Dates" in columns and not all(row.get("Dates") for row in rows)
+        roles = ("--column", "Dates=dates") if has_undated_row else ()
+        words = "import", "list.csv", "--yes", *NEW_VERSION, *name, *options, *rooms, *roles, *JSON
         return Action(self._named_by(listed), words, listed=listed)
 
     def import_after_crash(self, rows, columns, options, choice):

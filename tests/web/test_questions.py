@@ -310,3 +310,24 @@ def test_keyboard_continues_with_the_next_question(visit, asked):
     page.keyboard.press("Tab")
     page.keyboard.press("Tab")
     expect(page.get_by_role("link", name=following, exact=True)).to_be_focused()
+
+
+@pytest.mark.parametrize(("language", "answer", "class_count"), [("en", "use_list", 2), ("es", "keep_together", 1)])
+def test_class_with_different_instructors_is_divided_on_request(
+    site, browse, changed, tmp_path, language, answer, class_count
+):
+    def send(instructor):
+        rows = [f"2,{name},10,Mo 16-18,{changed.name}-L,{who}" for name, who in (("Ink", "Klee"), ("Oil", instructor))]
+        (tmp_path / "shared.csv").write_text("\n".join(["Faculty,Course,Students,Hours,Room,Instructor", *rows]))
+        options = "--list", "shared", "--cross-listed", "--release-missing", "--yes"
+        site.run("import", tmp_path / "shared.csv", "--term", changed.name, *options)
+
+    translate = get_translations(language)
+    send("TBA")
+    send("Ulpian")
+    page = start_page(browse, changed, language=language)
+    assert translate("questions.causes.different_instructors") in question(page, "Ink").text()
+    press(page, question(page, "Ink"), translate(f"questions.{answer}"))
+    send("Ulpian")
+    programs = [row["program"] for row in site.rows("allocations", "--term", changed.name)]
+    assert (sum(program in ("Ink", "Oil") for program in programs), changed.asked_sections()) == (class_count, [])
