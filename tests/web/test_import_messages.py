@@ -7,7 +7,7 @@ from playwright.sync_api import expect
 
 from tests.web.client import Upload
 from tests.web.denied_sections import SETTINGS as SETTINGS
-from tests.web.denied_sections import book_weekly as book_weekly
+from tests.web.denied_sections import book_event as book_event
 from tests.web.denied_sections import import_list as import_list
 from tests.web.denied_sections import term as term
 
@@ -55,15 +55,15 @@ def test_undo_does_not_count_a_denial_as_a_reinstated_booking(
 
 
 @pytest.mark.parametrize(("language", "result"), [("en", "3 booked, 1 without a room"), ("es", "^3 .*, 1 sin aula$")])
-def test_terms_counts_each_section_of_a_replanned_import_once(site, term, preview, book_weekly, language, result):
-    page = preview("1,Choir,200,Mo 8-10\n1,Art,20,Tu 8-10\n1,Law,20,We 8-10\n1,Zoo,20,Th 8-10\n", language=language)
-    book_weekly("We 8-10", seats=10)  # it takes the planned room
+def test_terms_counts_each_section_of_a_replanned_import_once(site, term, preview, book_event, language, result):
+    page = preview("1,Choir,200,Mo 8-10\n1,Art,20,Tu 8-10\n1,Law,110,We 10-12\n1,Zoo,20,Th 8-10\n", language=language)
+    book_event("2026-10-28")  # Law is denied, and the new plan books it around that date
     page.click(".decision button")
     expect(page.locator("#progress .warning")).to_be_visible()
     page.click(".decision button")
     expect(page.locator("#progress a[href$=deshacer]")).to_be_visible()
     page.goto(f"{site.url}/periodos")
-    expect(imports_of(page, term).locator("tbody td:nth-child(3)")).to_have_text([re.compile(result)])
+    assert re.match(result, imports_of(page, term).locator("tbody td:nth-child(3)").inner_text())
 
 
 @pytest.mark.parametrize(("language", "text"), [("en", "may not book rooms"), ("es", "no puede reservar aulas")])

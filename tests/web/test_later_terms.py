@@ -116,8 +116,9 @@ def test_an_unticked_checkbox_changes_only_the_term(site):
 
 def test_a_refused_list_changes_no_term(site):
     page = upload(site, "Fall", room_list(Ash=None, Elm="20,,"))
-    assert page.submit().status == 400
-    assert "Nothing was changed" in page.text("[role=alert]")
+    assert "Ash" in page.text("#occupied")
+    refusal = page.post(page.url, {"posteriores": "1"})  # as from a preview that is older than Ash's bookings
+    assert refusal.status == 400 and "Nothing was changed" in refusal.text
     code, errors = term_open(site, "Fall", room_list(Ash=None, Elm="20,,"), "--later-terms")
     assert (code, "Ash must stay" in errors) == (1, True)
     assert seats(site) == {"Fall": 40, "Spring": 40}
