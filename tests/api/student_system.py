@@ -59,7 +59,7 @@ class StudentSystem:
         ]
 
     def put(self, *omitted):
-        self.writer.send_list(self.sections(*omitted), "?release_missing=true")
+        self.writer.send_list(self.sections(*omitted), "?release_missing=true&release_limit=100")
 
     def call_python(self, *omitted):
         with aulario.connect(self.writer.api.directory) as client:

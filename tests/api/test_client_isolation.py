@@ -27,7 +27,7 @@ with aulario.connect(target, token=token or None) as client:
     client.reject(client.hold("Music", faculty=1, term=term, when="We 8-10").id, faculty=1)
     for rows in "list.csv", [{"faculty": 1, "program": "Botany", "hours": "Th 8-10"}]:
         for plan in True, False:
-            assert client.import_sections(term, rows, plan=plan).sections
+            assert client.import_sections(term, rows, plan=plan, force=True).sections
     [section] = client.import_sections(term, "10.csv").sections
     client.change(section.transaction_id, faculty=2, seats=5, reason="Fewer")
     client.import_sections(term, "20.csv")

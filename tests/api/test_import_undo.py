@@ -84,9 +84,9 @@ def test_list_that_matches_almost_nothing_is_refused_until_it_is_forced(writer):
     assert warning(rows("Fall", 1)) is None, "an excerpt"
     assert "release 13" in warning(rows("Fall", 1), "&release_missing=true")
     assert warning(rows("Spring", 9), "&list=tutorials") is None
-    problem = writer.send_list(rows("Spring", 2, "We"), status=409)
+    problem = writer.send_list(rows("Spring", 2, "We"), status=409, force=False)
     assert (problem["code"], "send it once with force=true." in problem["detail"]) == ("UNLIKE_LIST", True)
-    assert writer.send_list(rows("Spring", 2, "We"), "?force=true")["counts"] == {"ACCEPTED": 2}
+    assert writer.send_list(rows("Spring", 2, "We"))["counts"] == {"ACCEPTED": 2}
 
 
 def test_event_without_an_import_id_cannot_be_undone(api, writer):

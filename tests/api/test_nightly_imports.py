@@ -218,7 +218,9 @@ def test_log_has_the_hash_of_each_file_that_changed_something(system, front_end)
     text = b"\xef\xbb\xbfCourse,Hours\r\nLaw,We 8-10\r\n"
     for content in (book, text, text + b"\r\n"):
         system.file.write_bytes(content)
-        assert isinstance(system.send_file(front_end, faculty=1, keep_rooms=True), dict)
+        assert isinstance(
+            system.send_file(front_end, faculty=1, keep_rooms=True, force="true" if front_end == "api" else True), dict
+        )
     assert logged_file_hashes(system.writer, seq) == [sha256(book).hexdigest(), sha256(text).hexdigest()]
 
 
@@ -227,7 +229,10 @@ def test_log_has_the_hash_of_the_bytes_as_sent_and_none_for_rows(system):
     piped, declared = b"Course,Hours\nArt,Mo 8-10\n", "Course,Hours\nŁódź,Tu 8-10\n".encode("cp1250")
     options = "--faculty", "1", "--term", writer.term, "--dir", writer.api.directory, "--yes"
     subprocess.run([sys.executable, "-m", "ops.cli", "import", "/dev/stdin", *options], input=piped, check=True)
-    path, headers = f"/terms/{writer.term}/sections?faculty=1", {"Content-Type": "text/csv; charset=windows-1250"}
+    path, headers = (
+        f"/terms/{writer.term}/sections?faculty=1&force=true",
+        {"Content-Type": "text/csv; charset=windows-1250"},
+    )
     assert writer.api.call("PUT", path, declared, token=writer.token, headers=headers).status == 200
     writer.send_list(system.sections())
     assert logged_file_hashes(writer, seq) == [sha256(piped).hexdigest(), sha256(declared).hexdigest(), None]
@@ -366,14 +371,14 @@ def test_returning_section_keeps_the_values_that_its_row_does_not_state(system, 
     assert system.bookings()["Botany 01", "Wed"][1] == ("L-1",)
 
 
-@pytest.mark.parametrize(("total", "most_without_warning"), [(20, 9), (40, 10)])
+@pytest.mark.parametrize(("total", "most_without_warning"), [(20, 4), (40, 4)])
 def test_list_that_releases_many_sections_has_a_warning(writer, total, most_without_warning):
     hours = [f"{day} {hour}:00-{hour}:50" for day in ("Mo", "Tu", "We", "Th") for hour in range(8, 18)]
     rows = [{"faculty": 1, "program": f"Course {n}", "hours": hours[n]} for n in range(total)]
     writer.send_list(rows)
     rows, query = rows[most_without_warning:], "?plan=true&release_missing=true"
     assert writer.send_list(rows, query)["warning"] is None
-    assert f"releases {most_without_warning + 1} of the {total}" in writer.send_list(rows[1:], query)["warning"]
+    assert f"release {most_without_warning + 1} of the list's {total}" in writer.send_list(rows[1:], query)["warning"]
     assert writer.send_list(rows[1:], "?plan=true")["warning"] is None
 
 

@@ -126,7 +126,7 @@ def test_list_is_previewed_imported_and_updated(client, term):
     booked = {each.transaction_id: (each.rooms, each.receipt) for each in result.sections if each.status == "ACCEPTED"}
     assert booked == {each.id: (each.rooms, each.receipt) for each in client.bookings(term=term)}
 
-    update = client.import_sections(term, [section(2, seats=35)], release_missing=True)
+    update = client.import_sections(term, [section(2, seats=35)], release_missing=True, force=True)
     assert [(each.field, each.after) for each in update.sections[0].changes if each.field == "seats"] == [
         ("seats", "35")
     ]

@@ -61,9 +61,10 @@ def test_caption_releases_nothing(import_file):
     assert import_file(CENTRAL_LIST + ",Law,,,,,", "--faculty", 2) == [["Art"], ["Law"]]
 
 
-def test_row_skipped_by_a_meaning_covers_its_faculty(import_file):
+def test_row_skipped_by_a_meaning_leaves_its_faculty_alone(import_file):
     import_file(LAW_LIST)
-    assert import_file(CENTRAL_LIST + "2,Writing,01,Fr 8-10,Draft,1,", "--value", "Status:Draft=skip") == [["Art"]]
+    booked = import_file(CENTRAL_LIST + "2,Writing,01,Fr 8-10,Draft,1,", "--value", "Status:Draft=skip")
+    assert booked == [["Art"], ["Torts 01"], ["Torts 02"]]
 
 
 def test_coordinator_can_import_a_list_with_a_cancelled_section_of_another_faculty(api, writer, import_file, file):

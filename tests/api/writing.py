@@ -45,7 +45,10 @@ class Writer:
         body = {"term": self.term, "reason": "repairs"} | fields
         return self.call("PUT", f"/corrections/{self.term}-{name}", body, status=status)
 
-    def send_list(self, rows, query="", *, status=200, token=None):
+    def send_list(self, rows, query="", *, status=200, token=None, force=True):
+        """By default the list is forced, because most changes make a few rows unlike their last version."""
+        if force:
+            query = f"{query}&force=true" if query else "?force=true"
         return self.call("PUT", f"/terms/{self.term}/sections{query}", {"sections": rows}, status=status, token=token)
 
     def last_seq(self):

@@ -42,7 +42,7 @@ def book(site, browse, term):
 def import_list(site, term, tmp_path):
     def send(content, *options, code=0):
         (tmp_path / "list.csv").write_text(content)
-        return site.run("import", tmp_path / "list.csv", "--term", term, "--yes", *options, code=code)
+        return site.run("import", tmp_path / "list.csv", "--term", term, "--yes", "--force", *options, code=code)
 
     return send
 

@@ -307,7 +307,7 @@ def test_instructor_becomes_a_requester(site, tmp_path):
     page = sign_in(site, "teacher")
     assert not is_signed_in(page)
     (tmp_path / "list.csv").write_text("faculty,program,hours,accounts\n2,Optics,TU 08:00-10:00,teacher@example.edu\n")
-    site.run("import", tmp_path / "list.csv", "--yes")
+    site.run("import", tmp_path / "list.csv", "--yes", "--force")
     assert is_signed_in(page) and page.get("/registro").status == 403
 
 

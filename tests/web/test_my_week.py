@@ -30,7 +30,7 @@ def site(tmp_path_factory):
 def import_row(site, row, term=TERM, code=0):
     path = site.cluster.directory / "courses.csv"
     path.write_text(f"Faculty,Course,Hours,Features,Accounts,Contact\n1,{row},Secret contact")
-    site.run("import", path, "--term", term, "--yes", code=code)
+    site.run("import", path, "--term", term, "--yes", "--force", code=code)
 
 
 @pytest.fixture
@@ -201,7 +201,7 @@ def test_the_faculty_undoes_the_cancellation_of_a_cross_listed_class(site):
     path = site.cluster.directory / "cross.csv"
     rows = "2,ART 101,Th 18-19,X1,pia@example.edu\n2,HIS 101,Th 18-19,X1,secret@example.edu"
     path.write_text(f"Faculty,Course,Hours,Cross List,Accounts\n{rows}")
-    site.run("import", path, "--term", TERM, "--cross-listed", "--yes")
+    site.run("import", path, "--term", TERM, "--cross-listed", "--yes", "--force")
     lecturer = ProxyClient(site, "secret@example.edu")
     open_next_meeting(lecturer)
     lecturer.fill("Note for the faculty", "A secret")

@@ -381,7 +381,7 @@ def test_an_imported_section_names_and_links_the_request_that_blocks_it(site, le
 def test_a_changed_row_names_the_request_that_blocks_it(site, lecturer, room, tmp_path):
     url, path = ask(lecturer, room, "In the way", repetir="semanal"), tmp_path / "courses.csv"
     path.write_text(f"Faculty,Course,Hours,Features\n1,Longer {room},We 13-14,{room}")
-    site.run("import", path, "--term", TERM, "--yes")
+    site.run("import", path, "--term", TERM, "--yes", "--force")
     path.write_text(path.read_text().replace("13-14", "13-15"))
     output = " ".join(site.run("import", path, "--term", TERM, "--yes", code=1).split())
     assert f"{room} is held for pending request {number_in(url)}, In the way" in output

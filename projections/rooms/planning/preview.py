@@ -206,7 +206,7 @@ class ImportPreview:
             missing=list(map(preparer.describe_unpaired, comparison.missing)),
             unlisted=list(map(preparer.describe_unpaired, comparison.unlisted)),
             unclear=[(key, preparer.describe_unpaired(booking)) for key, booking in comparison.unclear],
-            changes=comparison.changes._replace(missing=len(comparison.missing) + len(comparison.missing_members)),
+            changes=comparison.changes,
             seq=self._seq,
             continuable=context.history.continuable,
         )

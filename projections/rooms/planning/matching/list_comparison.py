@@ -60,7 +60,7 @@ class ListComparison:
     - `rows`: one comparison for each request, in order
     - `missing`: the requests that this list made and that no row stands for any more
     - `unlisted`: other bookings of the list's faculties that no row names, such as those made by hand
-    - `changes`: how far the rows depart from the list's bookings, apart from the missing ones
+    - `changes`: how far the rows depart from the list's bookings
     - `unclear`: each entry of `ListContext.unclear` with each booking that its row may stand for
     - `missing_members`: by cross-listed class, the sections that have left the list while others stay
     - `remainders`: the new requests of such classes if only other faculties' members stay. They continue `rows`
@@ -196,7 +196,17 @@ class ListComparison:
         listed.update(booking for booking in self._bookings if booking.request.key in sent_keys)
         changes = count_changes(self.rows, self.list_rows, listed, self._ownership, self._meetings)
         new_count = sum(row.request.key not in sent_keys and not self.rows[row.index].former for row in untimed)
-        return changes._replace(kept=changes.kept + exported_count, added=changes.added + new_count)
+        absent = {booking: sections_of(booking) for booking in self.missing} | self.missing_members
+        # A cancelled row releases its section, but it still shows that the file is this list.
+        cancelled_count = sum(
+            all(self._coverage.has_roomless_row(booking, section) for section in sections)
+            for booking, sections in absent.items()
+        )
+        return changes._replace(
+            kept=changes.kept + exported_count + cancelled_count,
+            missing=len(absent) - cancelled_count,
+            added=changes.added + new_count,
+        )
 
     def _take_over_remaining_bookings(self) -> None:
         """Name also the bookings whose rows cannot be applied, or the next import would not find them."""

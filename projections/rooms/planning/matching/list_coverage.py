@@ -36,12 +36,14 @@ class ListCoverage:
 
     def includes_booking(self, booking: TermBooking) -> bool:
         """Return whether the list has a booking's faculty, or a row of its first section that needs no room."""
-        faculty_id = booking.request.faculty_id
-        if faculty_id in self.faculty_ids:
-            return True
-        crns = self._crns_by_roomless_section.get((faculty_id, name_key(booking.names[0])), ())
+        return booking.request.faculty_id in self.faculty_ids or self.has_roomless_row(booking, sections_of(booking)[0])
+
+    def has_roomless_row(self, booking: TermBooking, section: Section) -> bool:
+        """Return whether the list says that a section of a booking needs no room."""
+        faculty_id, name = section
+        crns = self._crns_by_roomless_section.get((faculty_id, name_key(name)), ())
         # In a list without section numbers, a course's online class differs from its others only in the CRN.
-        row_id = booking.origin.row_id
+        row_id = booking.origin.row_id if name == booking.names[0] else ""
         return any(not crn or not row_id or crn == row_id for crn in crns)
 
     def includes_all_members(self, booking: TermBooking) -> bool:
