@@ -45,7 +45,9 @@ def test_token_without_write_permission_is_refused_on_every_write_route(api, wri
         "answer_requests_in_list": [("/answers", {"answers": [answer]})],
         "answer_question": [(question_path, question_answer)],
         "undo_import": [(f"/imports/{import_id}", None)],
-        "import_sections": [(f"/terms/{term}/sections{query}", {"sections": [row]}) for query in ("", "?plan=true")],
+        "import_sections": [
+            (f"/terms/{term}/sections{query}", {"sections": [row]}) for query in ("?force=true", "?plan=true")
+        ],
         "request_rooms": [(writer.path("new"), request_body), (writer.path("new-hold"), request_body | {"hold": True})],
         "answer_hold": [(writer.path("held") + "/answer", {"accept": True})],
         "release_rooms": [(writer.path("booked") + "?reason=canceled", None)],

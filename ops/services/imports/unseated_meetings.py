@@ -55,9 +55,13 @@ def _may_lack_seats(booking: Booking) -> bool:
 def _released_times(booking: Booking) -> Times:
     """Return the meetings that have had no room since a person took it, from this booking or a predecessor."""
     released = union(map(_released_times, booking.replaced_bookings))
-    for step in filter(is_edit, map(booking.step_at, booking.correction_seqs)):
-        placed_before = Times.of(step.before.hours) - step.before.unplaced_times
-        released = (released | placed_before) & step.after.unplaced_times
+    was_edit = False
+    for step in map(booking.step_at, booking.correction_seqs):
+        # The rooms that a person booked all at once are undone like an import.
+        if is_edit(step) or (was_edit and step.reason == IMPORT_UNDONE):
+            placed_before = Times.of(step.before.hours) - step.before.unplaced_times
+            released = (released | placed_before) & step.after.unplaced_times
+        was_edit = is_edit(step)
     # A meeting that a list has given other hours since is another meeting.
     return meetings_within(booking.hours, released & booking.unplaced_times)
 
