@@ -389,7 +389,7 @@ def test_conflicts_and_missing_rows_are_decided_on_the_preview(site, browse, che
     upload("Arte;A;25;Lu 8-10;Norte;102", "Coro;A;25;Ma 8-10;Norte;102")
     assert page.texts("#changes .kind") == ["conflicto", "conflicto"]
     assert page.count("#missing tbody tr") == 1
-    assert "No hay nada que reservar" in page.text("#progress")
+    assert "No cambia ninguna reserva" in page.text("#progress")
     check_look(page, "conflicts")
     page.click(page.find("#changes tbody tr", "Coro A").buttons("Usar lo de la lista")[0])
     page.check("Liberar también la que falta")
