@@ -24,9 +24,9 @@ def site(tmp_path_factory):
     directory = tmp_path_factory.mktemp("c")
     with proxied_site(directory / "c") as site:
         open_term(site)
-        for text, option in ((CLASSES, "--keep-rooms"), (EXAMS, "--spread")):
+        for text, options in ((CLASSES, ()), (EXAMS, ("--spread", "--list", "exams"))):
             (directory / "list.csv").write_text(text, encoding="utf-8")
-            site.run("import", directory / "list.csv", "--faculty", 1, option, "--yes")
+            site.run("import", directory / "list.csv", "--faculty", 1, *options, "--yes")
         site.run("request", "GEO 210", 1, 0, "--faculty", 1, "--when", "Th 18-19")
         yield site
 

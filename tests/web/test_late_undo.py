@@ -126,7 +126,7 @@ def test_list_that_cannot_continue_starts_a_new_import(site, send, half_sent, di
     elif difference == "undone":
         site.run("undo-import", half_sent, "--yes")
     elif difference == "superseded":
-        send(HEADER + "1,Music,20,Fr 8-10\n")
+        send(HEADER + "1,Music,20,Fr 8-10\n", "--list", "evening")
     options = ["--release-missing"] if difference == "options" else []
     assert send(WRONG_LIST, "--again", *options) != half_sent
 

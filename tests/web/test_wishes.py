@@ -239,10 +239,10 @@ def test_list_of_another_term_can_be_confirmed_and_undone(site, browse, check_lo
     (tmp_path / "rooms.csv").write_text("Room,Capacity\n" + "".join(f"A-{number},30\n" for number in range(24)))
     site.run("term", "open", "ajena", "--rooms", tmp_path / "rooms.csv", "--yes")
     page = browse("/pedir/lista")
-    preview(page, timetable("Otoño"), term="ajena")
+    preview(page, timetable("Otoño"), term="ajena", is_new_version=False)
     assert page.count("#list-question") == 0
     send(page, "Reservar aula para 12 grupos")
-    preview(page, timetable("Primavera"), term="ajena")
+    preview(page, timetable("Primavera"), term="ajena", is_new_version=False)
     assert "12 de los 12 grupos" in page.text("#list-question")
     page.click("Una nueva versión de esta lista")
     send(page, "Reservar aula para 12 grupos")
@@ -265,7 +265,7 @@ def test_duration_is_asked_for_if_the_rows_have_no_end(browse):
 def test_a_section_that_lost_its_leading_zero_is_not_sent_again(site, browse, tmp_path):
     file = tmp_path / "ceros.csv"
     file.write_text("Facultad;Asignatura;Grupo;Horario\nCiencias;Topografía;01;Vi 6-7\n", encoding="utf-8")
-    site.run("import", file, "--yes")
+    site.run("import", file, "--yes", "--force")
     file.write_text(file.read_text(encoding="utf-8").replace("01", "1"), encoding="utf-8")
     page = browse("/pedir/lista")
     page.upload("#archivo", file)

@@ -12,14 +12,19 @@ def preview_rooms(page, term, text):
     page.click("Vista previa")
 
 
-def preview(page, text, name="lista.csv", term=None):
-    """Upload a list. One for a named term has no faculty column, and belongs to Ciencias."""
+def preview(page, text, name="lista.csv", term=None, *, is_new_version=True):
+    """Upload a list. One for a named term has no faculty column, and belongs to Ciencias.
+
+    Most changes make a few rows unlike their last version, so this answers the question about that.
+    """
     page.goto("/pedir/lista")
     if term is not None:
         page.select("#periodo", term)
         page.select("#facultad", "Ciencias")
     page.upload("#archivo", Upload(name, text.encode("utf-8-sig")))
     page.click("Vista previa")
+    if is_new_version and page.count("#list-question"):
+        page.click("Una nueva versión de esta lista")
 
 
 def send(page, button):
