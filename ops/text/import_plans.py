@@ -1,7 +1,7 @@
 """Describe the plan of an import, for terminals and pages."""
 
 from collections.abc import Iterator, Sequence
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from ops.text.dates import date_in_words, requested_times_in_words
 from ops.text.meeting_times import hours_with_full_day_names, join_with_and
@@ -12,6 +12,8 @@ from projections.rooms.domain.requirements import ANY, Requirements, display_nam
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.planning.preview_results import ListPreview, PreviewRow
 from projections.rooms.planning.solver.plan_types import Cause, Plan, Unassigned
+
+_NAMED_BOOKINGS_MAX: Final = 20
 
 
 class FullSlotText(NamedTuple):
@@ -58,6 +60,15 @@ def first_day_in_words(preview: ListPreview, translate: Translations) -> str:
         return ""
     key = "plan.past_locked" if preview.options.is_past_locked else "plan.from_today"
     return translate(key, day=date_in_words(preview.first_day, translate))
+
+
+def left_behind_in_words(preview: ListPreview, translate: Translations) -> str:
+    """Name the bookings that a list does not take along when it gets its name, or return "" if there are none."""
+    names = [section_name(booking.program, booking.fit) for booking in preview.left_behind]
+    if not names:
+        return ""
+    shown = ", ".join(names[:_NAMED_BOOKINGS_MAX]) + (", …" if len(names) > _NAMED_BOOKINGS_MAX else "")
+    return translate("unlike_list.left_behind", count=len(names), names=shown)
 
 
 def plan_obstacles_in_words(preview: ListPreview, translate: Translations) -> Iterator[str]:

@@ -79,6 +79,13 @@ def test_forgotten_name_is_offered(site, term, send, preview, language):
     assert booked(site, term) == ["Art", "Law"]
 
 
+def test_preview_names_the_bookings_that_stay_without_a_name(send, preview, language):
+    send(CLASSES + "1,Dance,20,We 8-10\n1,Film,20,Th 8-10\n1,Music,20,Fr 8-10\n")
+    page = preview(CLASSES + "1,Chess,20,We 18-20\n")
+    page.get_by_role("button", name=TEXTS[language][2], exact=True).click()
+    expect(page.locator("#left-behind")).to_contain_text("Dance, Film, Music")
+
+
 def test_form_without_an_answer_sends_nothing(site, term, send, preview, browse):
     send(CLASSES)
     browse("/hoy").post(preview(EVENING).url)

@@ -15,6 +15,7 @@ from ops.services.imports.import_results import ImportReport, RowKind
 from ops.services.imports.section_list_parser import ParsedList, Section
 from ops.services.json_types import Receipt, to_api_receipt
 from ops.text.amendments import summarize_meetings
+from ops.text.import_plans import left_behind_in_words
 from ops.text.translations import get_translations
 from projections.rooms.commands import CANCELED
 from projections.rooms.domain.dated_times import DatedTimes
@@ -160,6 +161,8 @@ def build_import_result(
     ]
     changes[RowKind.MISSING] = len(missing) + len(members)
     missing += [_build_missing_section(booking, is_imported=False, is_released=False) for booking in preview.unlisted]
+    if left_behind := left_behind_in_words(preview, get_translations("en")):
+        notes.append(left_behind)
     counts: dict[str, int] = dict(Counter(entry.status for entry in entries))
     import_id = (submission.undoable_id or submission.repeated_import_id) if submission else ""
     is_repeated = bool(submission and submission.repeated_import_id)

@@ -205,6 +205,7 @@ class ImportPreview:
             calendar=open_term.calendar,
             missing=list(map(preparer.describe_unpaired, comparison.missing)),
             unlisted=list(map(preparer.describe_unpaired, comparison.unlisted)),
+            left_behind=list(map(preparer.describe_unpaired, comparison.left_behind)),
             unclear=[(key, preparer.describe_unpaired(booking)) for key, booking in comparison.unclear],
             changes=comparison.changes,
             seq=self._seq,

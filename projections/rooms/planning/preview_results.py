@@ -213,7 +213,7 @@ class ListPreview(NamedTuple):
     may_move: Whether the term has allocations that a plan could move.
     moves_refused: Why the servers would refuse the moves. The plan then has none.
     is_plan_dropped: Whether there is no plan because it would leave out a row that file order serves.
-    missing, unlisted, unclear: The bookings without a row; see `ListComparison`.
+    missing, unlisted, left_behind, unclear: The bookings without a row; see `ListComparison`.
     seq: The last event of the state that it was compared with.
     continuable: The imports that sending it may continue; see `ImportHistory`.
     steps: The amendments, replacements and room changes in order. One may free a room for another.
@@ -240,6 +240,7 @@ class ListPreview(NamedTuple):
     calendar: TermCalendar | None = None
     missing: Sequence[UnpairedBooking] = ()
     unlisted: Sequence[UnpairedBooking] = ()
+    left_behind: Sequence[UnpairedBooking] = ()
     unclear: Sequence[tuple[tuple[int | None, str], UnpairedBooking]] = ()
     seq: int = 0
     continuable: Mapping[str, str] = frozendict()

@@ -28,6 +28,7 @@ from ops.text.import_plans import (
     could_spreading_help,
     first_day_in_words,
     full_slots_in_words,
+    left_behind_in_words,
     outcome_in_words,
     plan_quality_in_words,
     section_name,
@@ -97,6 +98,8 @@ def print_section_list_changes(report: ImportReport, preview: ListPreview) -> No
             _print_change(row, preview)
     if displaced or rows[RowKind.CONFLICTING] or rows[RowKind.CHANGED] or rows[RowKind.MISSING]:
         click.echo()
+    if left_behind := left_behind_in_words(preview, translate):
+        echo(printable_text(left_behind))
 
 
 def _row_kind_heading(kind: RowKind, preview: ListPreview) -> str:

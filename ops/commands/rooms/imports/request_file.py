@@ -282,6 +282,7 @@ def _print_changes_to_stderr(parsed_file: RequestImport, preview: ListPreview) -
         if (
             preview.changed_rows
             or preview.missing
+            or preview.left_behind
             or preview.missing_members
             or any(row.conflict for row in preview.rows)
         ):

@@ -60,6 +60,7 @@ class ListComparison:
     - `rows`: one comparison for each request, in order
     - `missing`: the requests that this list made and that no row stands for any more
     - `unlisted`: other bookings of the list's faculties that no row names, such as those made by hand
+    - `left_behind`: the bookings without a row that stay in the unnamed list from which this one takes over others
     - `changes`: how far the rows depart from the list's bookings
     - `unclear`: each entry of `ListContext.unclear` with each booking that its row may stand for
     - `missing_members`: by cross-listed class, the sections that have left the list while others stay
@@ -106,6 +107,7 @@ class ListComparison:
         self.rows: list[RowComparison] = []
         self.missing: list[TermBooking] = []
         self.unlisted: list[TermBooking] = []
+        self.left_behind: list[TermBooking] = []
         self.unclear: list[tuple[tuple[int | None, str], TermBooking]] = []
         self.missing_members: dict[TermBooking, list[Section]] = {}
         self.remainders: list[RowComparison] = []
@@ -209,13 +211,29 @@ class ListComparison:
         )
 
     def _take_over_remaining_bookings(self) -> None:
-        """Name also the bookings whose rows cannot be applied, or the next import would not find them."""
+        """Name also the bookings whose rows are absent or not applied, or the next import would not find them."""
+        released = set(self.missing) if self._options.releases_missing else set()
         for booking in self._bookings if self._ownership.offered else ():
-            is_taken = booking in self._pairing.paired and self._ownership.must_record(booking)
-            if is_taken and booking.request.key in self.askable:
+            if not self._ownership.must_record(booking) or booking in released:
+                continue
+            if booking not in self._pairing.paired and not self._covers(booking):
+                if self._is_left_behind(booking):
+                    self.left_behind.append(booking)
+            elif booking.request.key in self.askable:
                 is_marked = booking.origin.is_beside_classes or (booking.is_exam and not self._ownership.name)
                 booking.origin = booking.origin._replace(list_name=self._options.list_name, is_beside_classes=is_marked)
                 self.questioned.append(booking.request.key)
+
+    def _covers(self, booking: TermBooking) -> bool:
+        coverage = self._coverage
+        is_roomless = all(coverage.has_roomless_row(booking, section) for section in sections_of(booking))
+        return self._ownership.covers(booking, is_mentioned=is_roomless or bool(coverage.unclear_keys(booking)))
+
+    def _is_left_behind(self, booking: TermBooking) -> bool:
+        if not booking.is_active or booking in self._comparer.claimed:
+            return False
+        is_over = booking.outcome.fit.hours and not self._merger.has_coming_meetings(booking)
+        return self._ownership.is_from_former_list(booking) and not is_over
 
     def unbooked_sections(self, rows: Sequence[ListRow]) -> tuple[str, ...]:
         """Return the sections of these rows that had no booking at all before the import."""
@@ -519,7 +537,7 @@ class ListComparison:
         # An export cannot list a class without a room.
         is_denial = booking.has_origin and outcome.ending == DENIED and self._context.exported is None
         is_open = booking.is_active or (is_denial and (open_denials is None or outcome.seq in open_denials))
-        if not (is_open and self._ownership.owns(booking)):
+        if not (is_open and self._covers(booking)):
             return False
         if booking.is_exam and not booking.has_origin:  # it may have come from another list
             return False

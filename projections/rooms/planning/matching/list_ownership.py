@@ -20,7 +20,7 @@ class ListOwnership:
     """The bookings that the `rows` of a list may change. Either all the rows have meeting times, or none has.
 
     - `name`: the `list_name` of its bookings
-    - `offered`: the bookings of other lists that its rows may take over. They are never missing
+    - `offered`: the bookings of other lists that its rows may take over
     - `former_name`: if it has no bookings yet, the name of a list whose sections and times most of its rows have
     """
 
@@ -31,6 +31,8 @@ class ListOwnership:
         self._given_name = self.name = name
         self.offered: set[TermBooking] = set()
         self._is_renamed = False
+        self._inherited: set[TermBooking] = set()
+        self._has_mostly_exams = 2 * sum(is_short_event(row.origin.times) for row in rows) > len(rows)
         self.former_name = ""
         faculty_ids = {faculty_id for row in rows for faculty_id, _ in sections_of(row)}
         has_times = any(row.origin.times.hours for row in rows)
@@ -51,6 +53,20 @@ class ListOwnership:
     def may_change(self, booking: TermBooking) -> bool:
         return booking in self.offered or self.owns(booking)
 
+    def covers(self, booking: TermBooking, *, is_mentioned: bool) -> bool:
+        """Return whether a booking is this list's, although no row is paired with it.
+
+        A renamed list keeps all its bookings. Those without a name may have come from several files, so they follow
+        only if an unclear or cancelled row mentions their section. An exam's row does not mention its class.
+        """
+        if self.owns(booking) or booking in self._inherited:
+            return True
+        return is_mentioned and self._is_same_kind(booking) and self.is_from_former_list(booking)
+
+    def is_from_former_list(self, booking: TermBooking) -> bool:
+        """Return whether this import gives a new name to a booking's list, or to a part of it."""
+        return self._is_renamed and booking in self.offered
+
     def counts(self, booking: TermBooking) -> bool:
         """Return whether a booking's row shows that a file is this list. That of a faculty's other list does not."""
         return self.may_change(booking) if self._is_renamed else self.owns(booking)
@@ -58,6 +74,9 @@ class ListOwnership:
     def must_record(self, booking: TermBooking) -> bool:
         """Return whether a booking needs the list's name in its origin, even if its row is unchanged."""
         return booking in self.offered and (self._is_renamed or booking.origin.list_name != self._given_name)
+
+    def _is_same_kind(self, booking: TermBooking) -> bool:
+        return is_short_event(booking.origin.times) == self._has_mostly_exams
 
     def _find_offered_bookings(
         self,
@@ -74,11 +93,14 @@ class ListOwnership:
         # What an interruption or a conflict has left in the former list still follows, but only at the same times.
         former_names = {_first_list_name(booking) for booking in own} | (set() if self.name else {UNNAMED_EXAMS})
         unbooked_keys = set().union(*unbooked.values())
+        unbooked_sections = {section for row in unbooked for section in sections_of(row)}
         matches = {}
+        followers: dict[str, list[TermBooking]] = {}
         for name, bookings in lists.items():
             found = {each: keys for each in bookings if (keys := unbooked_keys.intersection(self._keys_of(each)))}
-            if name in former_names:
-                self.offered.update(found)
+            # A denied or released request cannot record a new name, so it follows at any times.
+            ended = (each for each in bookings if has_times and not each.is_active and self._is_same_kind(each))
+            followers[name] = [*found, *(each for each in ended if not unbooked_sections.isdisjoint(sections_of(each)))]
             keys = set().union(*found.values())
             matches[name] = {row for row in unbooked if not keys.isdisjoint(unbooked[row])}
 
@@ -90,10 +112,16 @@ class ListOwnership:
         for group in (*rows_by_faculty.values(), [row for each in rows_by_faculty.values() for row in each]):
             faculty_ids = {row.request.faculty_id for row in group}
             for name in _lists_with_most_rows(group, matches):
-                self.offered.update(each for each in lists[name] if each.request.faculty_id in faculty_ids)
+                taken = [each for each in lists[name] if each.request.faculty_id in faculty_ids]
+                self.offered.update(taken)
+                former_names.update(map(_first_list_name, taken))
                 self._is_renamed = True
                 if name not in _UNNAMED:
                     self.former_name = name
+                    self._inherited.update(taken)
+        for name, bookings in followers.items():
+            if name in former_names:
+                self.offered.update(bookings)
 
     def _keys_of(self, item: Item, *, with_last_meeting: bool = False) -> Iterator[Hashable]:
         """Yield an item's sections with its times. Without times, only its id identifies a row."""

@@ -112,6 +112,57 @@ def test_row_in_conflict_follows_its_list_to_the_new_name(office):
         assert office.times("Art", 5) == ["Mo 12"]
 
 
+def test_unclear_row_follows_its_list_to_the_new_name(office):
+    send(CLASSES)
+    assert send(CLASSES.replace("Mo 8-10", "Mo 1-3"), COMPLETE, *AS_CLASSES).status == 1
+    assert send(CLASSES.replace("Mo 8-10", "Mo 13-15"), COMPLETE, *AS_CLASSES).status == 0
+    assert office.times("Art", 5) == ["Mo 13"]
+
+
+def test_cancelled_row_is_released_while_its_list_gets_a_name(office):
+    header, rows = "Course,Hours,Status\n", "Art,Mo 8-10,{}\nLaw,Tu 8-10,Open\nMusic,We 8-10,Open\n"
+    send(rows.format("Open"), header=header)
+    assert send(rows.format("Cancelled"), COMPLETE, *AS_CLASSES, header=header).status == 0
+    assert [len(office.meetings(course)) for course in ("Art", "Law")] == [0, 10]
+
+
+def test_unclear_exam_does_not_take_its_class_to_the_list_of_exams(office):
+    send(CLASSES + EXAMS)
+    send(EXAMS.replace("Fr 14-16", "Fr 1-3"), COMPLETE, *AS_EXAMS)
+    assert send(EXAMS.replace("Fr 14-16", "Fr 13-15"), COMPLETE, *AS_EXAMS).status == 0
+    assert office.times("Art", 6) == ["Mo 8", "Fr 13"]
+
+
+def test_denied_row_follows_its_list_to_the_new_name(office):
+    for name in ((), AS_CLASSES):
+        assert send(CLASSES + ranged("Zoology", "Fr 8-10", students=200), COMPLETE, *name).status == 1
+    assert send(CLASSES + ranged("Zoology", "Fr 10-12"), COMPLETE, *AS_CLASSES).status == 0
+    assert office.times("Zoology", 5) == ["Fr 10"]
+
+
+def test_released_class_stays_released_under_a_third_name(office):
+    send(CLASSES)
+    office.run("release", office.booking("Art", day(1)).transaction_id, "--faculty", 1, "--reason", "dropped")
+    for name in ("classes", "lectures"):
+        assert send(CLASSES.replace(",20,", ",25,"), "--list", name, "--force").status == 0
+        assert office.rooms("Art", day(5)) == []
+
+
+@pytest.mark.parametrize("options", [(), (COMPLETE,)])
+def test_renamed_list_releases_a_row_that_left_at_its_renaming(office, options):
+    send(nightly_lists.rows(20), *AS_CLASSES)
+    send(nightly_lists.rows(19), "--list", "lectures", "--force", *options)
+    assert len(office.meetings("")) == (190 if options else 200)
+    assert send(nightly_lists.rows(19), "--list", "lectures", COMPLETE).status == 0
+    assert len(office.meetings("")) == 190
+
+
+def test_import_names_the_booking_that_stays_without_a_name(stored_term):
+    outcome = send(dated("Art", "Fr 14-16", [6]) + dated("Law", "Fr 16-18", [7]), COMPLETE, *AS_EXAMS)
+    assert "One booking has no row in this file, so it stays in the list without a name: Music 1." in outcome.stderr
+    assert len(stored_term.meetings("")) == 33
+
+
 @pytest.mark.parametrize("calls", range(1, 5))
 def test_interrupted_naming_books_nothing_twice(office, calls):
     send(nightly_lists.rows(20))
