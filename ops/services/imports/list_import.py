@@ -179,7 +179,10 @@ class ListImport:
             earlier_count = self.log.query(partial(count_logged_releases, import_id=import_id))
             count = ReleaseCount(count.released + earlier_count, count.total + earlier_count)
         limit = DEFAULT_RELEASE_LIMIT if self.release_limit is None else self.release_limit
-        return find_doubt(preview, count, limit, is_forced=self.force or bool(import_id or self.submission))
+        # If no row is this list's or new, the import was of another list, such as the unnamed exams of 0.11.0.
+        changes = preview.changes
+        is_continued = bool(import_id) and any((changes.kept, changes.rescheduled, changes.added, changes.taken_over))
+        return find_doubt(preview, count, limit, is_forced=self.force or is_continued or bool(self.submission))
 
     def confirm_new_version(self) -> None:
         """Record that a person who saw the preview takes the file for a new version of its list."""

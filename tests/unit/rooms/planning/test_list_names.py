@@ -6,6 +6,7 @@ from unittest.mock import patch
 
 import pytest
 
+from projections.rooms.planning.matching.list_ownership import ListOwnership
 from projections.rooms.planning.matching.row_kinds import RowKinds
 from tests.laws.campus import TERM, run_command
 from tests.laws.memory_server import crashing_after
@@ -216,6 +217,13 @@ def test_stored_exams_are_refused_until_they_get_a_name(stored_term):
     assert send(changed, COMPLETE, *AS_EXAMS).status == 0
     assert send(CLASSES, COMPLETE).status == 0
     assert (stored_term.times("Music", 8), len(stored_term.meetings(""))) == (["Th 10", "Fr 10"], 33)
+
+
+def test_stored_exams_that_are_repeated_at_once_release_no_class(office):
+    send(CLASSES, COMPLETE)
+    with leaving_exams_unmarked(), patch.object(ListOwnership, "owns", return_value=False):
+        assert send(EXAMS, COMPLETE).status == 0  # in 0.11.0, a list of exams covered no class
+    assert (send(EXAMS, COMPLETE).status, len(office.meetings(""))) == (1, 33)
 
 
 def test_stored_classes_get_a_name_without_the_exams(stored_term):
