@@ -40,6 +40,7 @@ from projections.rooms.directory import events
 from projections.rooms.directory.commands import INVALID_GRANT, ChangeDirectory
 from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.directory.grants import FEED, LINK, PERSON, Grant, grant_id_of
+from projections.rooms.directory.left_out_rows import LeftOutRow
 from projections.rooms.domain.attribution import COMMAND, OIDC, PROXY, Attribution
 from projections.rooms.domain.catalog import CLASSROOM, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
@@ -155,6 +156,8 @@ class DirectoryLoad(RoomsLoad):
             yield build_change_command(events.ImportStarted(import_id, self.terms[-1], (ADDED_FACULTY,), "digest"))
             meanings = (("Type", f"type {number}", "lab"),)
             yield build_change_command(events.ImportAnswersSaved("header", (ADDED_FACULTY,), "", meanings))
+            left_out = (LeftOutRow(ADDED_FACULTY, f"course {number}", "Mo 1-3"),)
+            yield build_change_command(events.RowsLeftOut(self.terms[-1], ADDED_FACULTY, rows=left_out))
             person = Attribution(link.name, LINK, link.id, import_id, role=role)
             request = _reserve_room(
                 transaction_id=f"web-{next(self._request_ids)}", program=f"course {number}", term="", accept=True

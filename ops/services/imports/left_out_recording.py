@@ -18,6 +18,7 @@ from projections.rooms.directory.left_out_rows import (
     LeftOutRow,
     Remark,
 )
+from projections.rooms.domain.requirements import NO_SUCH_ROOM
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.matching.row_changes import LIST
 from projections.rooms.planning.preview_results import ListPreview, PreviewRow
@@ -56,7 +57,8 @@ def changed_left_out_records(
 
 def is_problem_without_question(row: PreviewRow) -> bool:
     """Return whether a row is not applied, and has no booking to hold a question. *Today* lists denials itself."""
-    return (row.conflict is not None or row.is_refused or row.result.status == INVALID) and row.question is None
+    is_invalid = row.result.status == INVALID and row.result.code != NO_SUCH_ROOM  # that is logged as a denial
+    return (row.conflict is not None or row.is_refused or is_invalid) and row.question is None
 
 
 def _requesting_faculties(parsed_file: RequestImport) -> set[int]:
