@@ -55,7 +55,8 @@ class ImportStatus(msgspec.Struct, frozen=True):
     - `problems`: for IMPORTED, the number of rows that were not applied and that only its output shows
     - `last_success_s`, `last_error_s`: of this import and those that it replaces, or 0
     - `is_term_over`: whether the term had ended when the import began
-    - `file`: a digest of the file's name or, if it has none, of its content
+    - `file`: a digest of the file or rows, once they have been read
+    - `former_list_name`: the name under which its bookings were imported, if that is another
     """
 
     term: str
@@ -71,6 +72,7 @@ class ImportStatus(msgspec.Struct, frozen=True):
     last_error_s: _Timestamp = 0
     is_term_over: bool = False
     file: str = ""
+    former_list_name: str | None = None
 
     @property
     def has_failed(self) -> bool:
@@ -91,11 +93,12 @@ class ImportStatus(msgspec.Struct, frozen=True):
         has_same_term = earlier.is_term_over or self.term == earlier.term
         if not (has_same_term and self.sender == earlier.sender and has_common_faculty):
             return False
-        if earlier.outcome in UNLIKE_OUTCOMES and earlier.file and earlier.file == self.file:
-            return True  # it may have got a name
+        is_same_file = earlier.outcome in UNLIKE_OUTCOMES and earlier.file == self.file != ""
+        if is_same_file or self.former_list_name == earlier.list_name or earlier.former_list_name == self.list_name:
+            return True
         # Two files without names are sent as one list, and the success of one must not hide the other's refusal.
         is_same_night = self.time_s - earlier.time_s < _SAME_NIGHT_S
-        if earlier.outcome == ImportOutcome.OTHER_LIST and not self.has_failed and is_same_night:
+        if earlier.outcome == ImportOutcome.OTHER_LIST and is_same_night and not (self.list_name or self.has_failed):
             return False
         return self.list_name == earlier.list_name
 

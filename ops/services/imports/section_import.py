@@ -39,7 +39,7 @@ from ops.services.imports.section_list_parser import (
     without_left_out_rows,
 )
 from ops.services.imports.section_results import ImportResult, build_import_result
-from ops.services.imports.status_recording import ImportRecorder, ListSource
+from ops.services.imports.status_recording import ImportRecorder
 from ops.services.imports.term_for_import import stored_receipts
 from ops.services.plans import Actor
 from ops.text.translations import get_translations
@@ -114,7 +114,9 @@ def import_sections(
     recorder = ImportRecorder(
         config,
         get_actor(),
-        ListSource(sections.term, sections.list_name, sections.faculty, sections.file or repr(sections.rows).encode()),
+        sections.term,
+        sections.list_name,
+        sections.faculty,
         is_unattended=sender is not None,
         is_complete=sections.releases_missing,
     )

@@ -3,7 +3,6 @@
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from hashlib import sha256
-from typing import NamedTuple
 
 from msgspec.structs import replace
 
@@ -23,15 +22,6 @@ from ops.services.plans import Actor
 from projections.rooms.planning.preview_results import ListPreview
 
 
-class ListSource(NamedTuple):
-    """What is known about a list before it is read. `file` is the name of its file, or else its content."""
-
-    term: str
-    list_name: str
-    faculty_id: int | None
-    file: bytes
-
-
 class ImportRecorder:
     """Records an unattended import in the directories of this machine's servers. A failure to write never fails it.
 
@@ -40,18 +30,25 @@ class ImportRecorder:
     """
 
     def __init__(
-        self, config: ClusterConfig, actor: Actor, source: ListSource, *, is_unattended: bool, is_complete: bool
+        self,
+        config: ClusterConfig,
+        actor: Actor,
+        term: str,
+        list_name: str,
+        faculty_id: int | None,
+        *,
+        is_unattended: bool,
+        is_complete: bool,
     ) -> None:
         directories = [server.data for server in config.servers] if is_unattended else []
         self._entries = [RunningImport(data) for data in directories]
         self._is_complete = is_complete
         self._job: ListImport | None = None
-        # The servers publish the status without authentication, and a token or file may be named after a person.
-        status = ImportStatus(source.term, source.list_name, _digest(actor.name.encode()), file=_digest(source.file))
-        if last_day := config.logged.last_days.get(source.term):
+        # The servers publish the status without authentication, and a token may be named after a person.
+        status = ImportStatus(term, list_name, _digest(actor.name))
+        if last_day := config.logged.last_days.get(term):
             status = replace(status, is_term_over=last_day < str(time_zone.today()))
         self._stored = read_import_statuses(*directories)
-        faculty_id = source.faculty_id
         # The list may turn out to be unreadable. Its faculties are then the given one, if the sender acts for it, or
         # those of the sender's only list with this name.
         earlier = [each for each in self._stored if each.key == status.key]
@@ -84,6 +81,8 @@ class ImportRecorder:
 
     def follow(self, job: ListImport) -> None:
         self._job = job
+        content = job.parsed_file.file_sha256 or repr([request.key for request in job.parsed_file.requests])
+        self._status = replace(self._status, file=_digest(content))
         faculty_ids = tuple(sorted(set(_listed_faculties(job.parsed_file))))
         if faculty_ids and faculty_ids != self._status.faculty_ids:
             self._status = replace(self._status, faculty_ids=faculty_ids)
@@ -101,12 +100,19 @@ class ImportRecorder:
         if not job.submission.is_complete:
             return self._status
         problems = count_problems_without_question(job.parsed_file, job.submission.preview)
-        return replace(self._status, outcome=ImportOutcome.IMPORTED, problems=problems)
+        former_name = job.require_preview().changes.former_name
+        return replace(self._status, outcome=ImportOutcome.IMPORTED, problems=problems, former_list_name=former_name)
 
     def _status_after_error(self, error: BaseException) -> ImportStatus:
         if isinstance(error, UnlikeList):
             doubt = error.doubt
-            return replace(self._status, outcome=doubt.cause, released=doubt.concerned, total=doubt.total)
+            return replace(
+                self._status,
+                outcome=doubt.cause,
+                released=doubt.concerned,
+                total=doubt.total,
+                former_list_name=doubt.former_name or None,
+            )
         known_error = classify_error(error) if isinstance(error, Exception) else None
         if known_error is None or known_error[1] not in (REFUSED, USAGE):
             return self._status
@@ -129,8 +135,8 @@ def _listed_faculties(parsed_file: RequestImport) -> Iterable[int]:
     yield from (row.faculty_id for row in parsed_file.skipped_rows if row.faculty_id is not None)
 
 
-def _digest(data: bytes) -> str:
-    return sha256(data).hexdigest()[:16]
+def _digest(text: str) -> str:
+    return sha256(text.encode()).hexdigest()[:16]
 
 
 def _stamped(status: ImportStatus) -> ImportStatus:

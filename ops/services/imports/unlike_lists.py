@@ -50,7 +50,7 @@ def find_doubt(preview: ListPreview, releases: ReleaseCount, limit: Decimal, *, 
         total = changes.total
     else:
         return None
-    former_name = changes.former_name if cause == ImportOutcome.OTHER_NAME else ""
+    former_name = (changes.former_name or "") if cause == ImportOutcome.OTHER_NAME else ""
     return ListDoubt(cause, count, total, releases.released, unlike is not None, needed_limit, former_name)
 
 

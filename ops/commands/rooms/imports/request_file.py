@@ -74,7 +74,7 @@ from ops.services.imports.list_import import ListImport, with_list_choices
 from ops.services.imports.list_reader import ListReader, ReadOptions
 from ops.services.imports.log_access import LocalImportLog
 from ops.services.imports.preview_mismatches import MismatchCause
-from ops.services.imports.status_recording import ImportRecorder, ListSource
+from ops.services.imports.status_recording import ImportRecorder
 from ops.services.imports.term_for_import import (
     stored_receipts,
 )
@@ -128,7 +128,9 @@ def import_request_file(
     recorder = ImportRecorder(
         config,
         Actor.with_key(OPERATOR),
-        ListSource(config.current_term if term is None else term, options.list_name or "", faculty_id, bytes(file)),
+        config.current_term if term is None else term,
+        options.list_name or "",
+        faculty_id,
         is_unattended=options.yes and not options.is_dry_run,
         is_complete=options.release_missing,
     )

@@ -15,7 +15,8 @@ class ListChanges(NamedTuple):
     """The numbers of a list's sections with coming meetings, by what a file does to them, and of its new rows.
 
     - `rescheduled`: they lose a meeting, and no earlier import has asked about that
-    - `taken_over`: they come from another list, whose name is `former_name` if it has one
+    - `taken_over`: they come from another list, as all do if the list is getting a new name
+    - `former_name`: the name that it had, which may be empty, or None if it keeps its name
     """
 
     kept: int = 0
@@ -23,7 +24,7 @@ class ListChanges(NamedTuple):
     missing: int = 0
     added: int = 0
     taken_over: int = 0
-    former_name: str = ""
+    former_name: str | None = None
 
     @property
     def total(self) -> int:
@@ -56,7 +57,7 @@ def count_changes(
         rescheduled=rescheduled_count,
         added=sum(row.is_unpaired and _is_new(compared[index]) for index, row in rows.items()),
         taken_over=len(ownership.offered.intersection(changing_rows)),
-        former_name=ownership.former_name,
+        former_name=ownership.former_name if ownership.is_renamed else None,
     )
 
 

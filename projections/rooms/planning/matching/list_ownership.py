@@ -21,7 +21,8 @@ class ListOwnership:
 
     - `name`: the `list_name` of its bookings
     - `offered`: the bookings of other lists that its rows may take over
-    - `former_name`: if it has no bookings yet, the name of a list whose sections and times most of its rows have
+    - `is_renamed`: whether it has no bookings yet, and most of its rows have the sections and times of another list
+    - `former_name`: that list's name, if it has one
     """
 
     def __init__(
@@ -30,7 +31,7 @@ class ListOwnership:
         self._meetings = meetings
         self._given_name = self.name = name
         self.offered: set[TermBooking] = set()
-        self._is_renamed = False
+        self.is_renamed = False
         self._inherited: set[TermBooking] = set()
         self._has_mostly_exams = 2 * sum(is_short_event(row.origin.times) for row in rows) > len(rows)
         self.former_name = ""
@@ -65,15 +66,15 @@ class ListOwnership:
 
     def is_from_former_list(self, booking: TermBooking) -> bool:
         """Return whether this import gives a new name to a booking's list, or to a part of it."""
-        return self._is_renamed and booking in self.offered
+        return self.is_renamed and booking in self.offered
 
     def counts(self, booking: TermBooking) -> bool:
         """Return whether a booking's row shows that a file is this list. That of a faculty's other list does not."""
-        return self.may_change(booking) if self._is_renamed else self.owns(booking)
+        return self.may_change(booking) if self.is_renamed else self.owns(booking)
 
     def must_record(self, booking: TermBooking) -> bool:
         """Return whether a booking needs the list's name in its origin, even if its row is unchanged."""
-        return booking in self.offered and (self._is_renamed or booking.origin.list_name != self._given_name)
+        return booking in self.offered and (self.is_renamed or booking.origin.list_name != self._given_name)
 
     def _is_same_kind(self, booking: TermBooking) -> bool:
         return is_short_event(booking.origin.times) == self._has_mostly_exams
@@ -115,7 +116,7 @@ class ListOwnership:
                 taken = [each for each in lists[name] if each.request.faculty_id in faculty_ids]
                 self.offered.update(taken)
                 former_names.update(map(_first_list_name, taken))
-                self._is_renamed = True
+                self.is_renamed = True
                 if name not in _UNNAMED:
                     self.former_name = name
                     self._inherited.update(taken)

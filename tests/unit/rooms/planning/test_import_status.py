@@ -128,3 +128,20 @@ def test_refusal_of_a_wrong_file_ends_with_the_next_night(office):
     office.advance(1, "Tu")
     send(rows(20))
     assert "Refused" not in lines()
+
+
+def test_other_list_from_the_same_path_hides_no_refusal(office):
+    send(rows(20), "--list", "classes")
+    send(rows(2), "--list", "classes")
+    send(rows(2, "Law"), "--list", "exams")
+    assert "classes: Refused" in lines()
+
+
+def test_list_has_one_line_after_its_name_was_given_and_forgotten(office):
+    send(rows(20))
+    send(rows(20), "--list", "classes")
+    assert lines().count("Imported") == 1
+    send(rows(20))
+    assert "another name" in lines()
+    send(rows(21), "--list", "classes")
+    assert (lines().count("Imported"), "Refused" in lines()) == (1, False)
