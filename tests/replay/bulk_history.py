@@ -10,6 +10,7 @@ from projections.rooms.commands import Amendment, Change, PlacementChange, RoomP
 from projections.rooms.directory import events
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.import_answers import HEADERS_PER_FACULTY_MAX
+from projections.rooms.directory.left_out_rows import REMARK_VALUES_MAX, REMARKS_MAX, LeftOutRow, Remark
 from projections.rooms.domain.attribution import PROXY, Attribution
 from projections.rooms.domain.catalog import OwningFaculty, Room
 from projections.rooms.domain.periods import Period
@@ -70,6 +71,7 @@ class BulkHistory:
             for pattern, creator in (("kept {}", EVA), ("ended {}", EVA), ("revoked {}", ""))
         )
         meanings = tuple(("Type", value, "lab") for value in names("value {}"))
+        remarks = tuple(Remark("unclear_day", names("day {}")[:REMARK_VALUES_MAX]) for _ in range(REMARKS_MAX))
         changes = [
             events.TimeZoneChosen("America/Bogota"),
             events.FacultiesAdded(tuple(map(tuple, FACULTIES))),
@@ -87,6 +89,9 @@ class BulkHistory:
                 meanings,
                 names("Title {}"),
                 tables=tuple(tuple(enumerate(names(role + " {}"))) for role in names("role {}")),
+            ),
+            events.RowsLeftOut(
+                TERM, 1, "list", tuple(LeftOutRow(1, name, remarks=remarks) for name in names("Art {}"))
             ),
             events.MailPositionSaved("cluster", "a", 1, 1, 2, deferred=ACCOUNTS),
         ]

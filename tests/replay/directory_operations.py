@@ -121,10 +121,14 @@ class DirectoryOperations(RandomCommands):
 
     def leave_out_rows(self):
         faculty_id = self._choice(FACULTIES)
-        remarks = (Remark("unclear_day", (self._text("day"), "Tu / Th")),)
-        rows = LeftOutRow(faculty_id, self._text("Art"), "T 8-10", remarks=remarks), LeftOutRow(0, "", cause="released")
+        remarks = (Remark(self._choice(["unclear_day", "no_hours"]), (self._text("day"), self._text("reading"))),)
+        rows = (
+            LeftOutRow(faculty_id, self._text("Art"), "T 8-10", remarks=remarks),
+            LeftOutRow(0, "", has_booking=True, cause="released"),
+        )
         term, list_name = self._choice(["2031-1", "2031-2"]), self._choice(["", self._text("list")])
-        return self._command(events.RowsLeftOut(term, faculty_id, list_name, rows[: self._choice([0, 1, 2])]))
+        rows = rows[: self._choice([0, 1, 2])]
+        return self._command(events.RowsLeftOut(term, faculty_id, list_name, rows, len(rows) // 2, not list_name))
 
     def save_answers(self):
         header, columns = self._choice(["header 1", "header 2"]), self._choice(["", "program,-", "-,program,seats"])

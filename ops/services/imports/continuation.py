@@ -59,7 +59,7 @@ def continuable_imports(history: RequestHistory, term: str, now: Moment) -> dict
     import_ids = {import_id for (name, _), import_id in directory.latest_imports.items() if name == term}
     import_ids -= directory.superseded_imports.keys()
     if import_ids:
-        import_ids -= {attribution.undone_import_id for _, attribution in history.attributed_events()}
+        import_ids -= history.undone_import_ids()
         import_ids = imports_with_changes(history, import_ids)
     first_starts = {}
     for seq in history.event_seqs(types=[ImportStarted.__name__]) if import_ids else ():  # newest first

@@ -7,7 +7,7 @@ LEFT_OUT_BYTES_MAX: Final = 48_000
 """The size of one event's rows as JSON, so that they fit in one message."""
 
 REMARKS_MAX: Final = 4
-REMARK_VALUES_MAX: Final = 3
+REMARK_VALUES_MAX: Final = 4
 
 
 class Remark(NamedTuple):

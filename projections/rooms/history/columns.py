@@ -518,6 +518,10 @@ class RequestColumns:
         attributions = map(self.attributions.values.__getitem__, self._attribution_numbers)
         return zip(self._attributed_seqs, attributions, strict=True)
 
+    def undone_import_ids(self) -> set[str]:
+        """Return the ids of the imports whose undo has begun."""
+        return {attribution.undone_import_id for attribution in self.attributions.values} - {""}
+
     def rows_changed_after(self, seq: int) -> set[int]:
         """Return the row indexes of the requests that have events after `seq`."""
         return {row for kind, row in zip(self.kinds[seq:], self.subjects[seq:], strict=True) if kind}

@@ -349,7 +349,7 @@ def _was_made_with(booking: Booking, step: BookingStep) -> bool:
 
 def _is_new_in_run(booking: Booking, step: BookingStep, first_seq: int) -> bool:
     # A list that is sent again keeps its import id, but the earlier run's notices may have been sent by then.
-    return booking.history.answered[booking.row] >= first_seq and _was_made_with(booking, step)
+    return booking.answered_seq >= first_seq and _was_made_with(booking, step)
 
 
 def _is_handover(history: RequestHistory, step: BookingStep) -> bool:

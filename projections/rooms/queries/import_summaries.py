@@ -40,7 +40,7 @@ def list_imports(history: RequestHistory) -> list[LoggedImport]:
 
 def was_undone(history: RequestHistory, import_id: str | None) -> bool:
     """Return whether an undo of an import has begun."""
-    return bool(import_id) and any(each.undone_import_id == import_id for _, each in history.attributed_events())
+    return import_id in history.undone_import_ids()
 
 
 def find_import_start(history: RequestHistory, logged: LoggedImport) -> int | None:

@@ -18,7 +18,7 @@ def current_left_out_rows(history: RequestHistory, term: str) -> dict[ListKey, R
     if history.directory.format_level < SEVENTH_LEVEL:
         return {}
     seqs = list(history.event_seqs(types=[RowsLeftOut.__name__]))  # newest first
-    undone_ids = {each.undone_import_id for each in history.attributions.values} - {""} if seqs else set()
+    undone_ids = history.undone_import_ids() if seqs else set()
     latest: dict[ListKey, RowsLeftOut] = {}
     for seq in seqs:
         summary = history.event_summary(seq)
