@@ -37,12 +37,12 @@ from ops.lists.tables.row_cleanup import with_cell
 from ops.lists.tables.table_detection import DetectedTable
 from ops.lists.times.row_weeks import RowWeeksParser
 from ops.words import words_in
+from projections.rooms.domain.booking_kinds import is_short_event
 from projections.rooms.domain.origin import MEANS_LAB, MEANS_TEXT, MEANS_WEEKS, short_digest
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.planning.import_ids import TransactionIds
 from projections.rooms.planning.imported_request import CALENDAR_DATES, ImportedRequest
 from projections.rooms.planning.matching.changed_meanings import source_key
-from projections.rooms.planning.row_dates import is_short_event
 
 _STATED_BY: Final = {"needs": (NEEDS, LABELS), "wishes": (PREFERENCES,), "rooms": (CLASSROOMS, LABS)}
 

@@ -6,9 +6,9 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from ops.lists.courses.sections import ImportedSection, merge_rows
 from ops.lists.files.tables import Row
 from ops.lists.list_options import BookedPart, ListedBooking, ListOptions
+from projections.rooms.domain.booking_kinds import is_short_event
 from projections.rooms.domain.periods import Times, union
 from projections.rooms.planning.matching.unstated_fields import WITHDRAWN
-from projections.rooms.planning.row_dates import is_short_event
 
 
 def divide_like_bookings(

@@ -29,6 +29,7 @@ from ops.lists.tables.columns import cell_at, cells_at
 from ops.lists.tables.table_detection import DetectedTable
 from ops.lists.times.meeting_rows import RowTimesParser
 from ops.words import words_in
+from projections.rooms.domain.booking_kinds import is_short_event
 from projections.rooms.domain.meeting_times import (
     Hours,
     are_valid_hours,
@@ -38,7 +39,6 @@ from projections.rooms.domain.meeting_times import (
     restrict_to_weeks,
     sorted_hours,
 )
-from projections.rooms.planning.row_dates import is_short_event
 
 
 def merge_overlaps(

@@ -5,13 +5,13 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from ops.services.bookings.book import NewBooking
+from projections.rooms.domain.booking_kinds import is_short_event
 from projections.rooms.domain.name_matching import name_sort_key, normalize_name
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.years import first_day_in_name, last_day_of_year
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CONFIRMED
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.queries.term_order import dated_terms
 
 

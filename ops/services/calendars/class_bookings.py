@@ -2,12 +2,12 @@
 
 from collections.abc import Collection, Iterable, Iterator
 
+from projections.rooms.domain.booking_kinds import is_short_event
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CLOSED, CONFIRMED, DENIED
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.queries.denial_trace import DenialTrace
 from projections.rooms.queries.timetable import program_names, program_requests, section_names
 from projections.rooms.queries.years import is_year

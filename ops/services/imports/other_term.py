@@ -10,12 +10,12 @@ from ops.services.errors import InvalidInput
 from ops.services.imports.permissions import operator_of
 from ops.services.plans import Actor
 from ops.services.terms.years import Year, years_for
+from projections.rooms.domain.booking_kinds import is_short_event
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.term_rules import OPERATORS
 from projections.rooms.domain.years import first_day_in_name
 from projections.rooms.history.columns import CONFIRMED
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.queries.term_order import dated_terms
 from projections.rooms.queries.years import open_years
 

@@ -25,11 +25,11 @@ from ops.services.timetable import APPENDED_COLUMNS, timetable_row
 from ops.text.output_formats import value_to_text
 from ops.text.placements import allocation_dates_in_words
 from ops.text.translations import LANGUAGES, get_translations
+from projections.rooms.domain.booking_kinds import is_short_event
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CONFIRMED
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.imported_request import ImportedRequest
-from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.queries.allocations import Allocation, AllocationHistory
 from projections.rooms.queries.request_schedules import schedule_of_booking
 from projections.rooms.queries.timetable import weekly_timetable

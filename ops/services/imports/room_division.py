@@ -9,6 +9,7 @@ from collections.abc import Hashable, Iterator, Mapping, Sequence
 from typing import NamedTuple, TypeAlias
 
 from ops.services.imports.term_for_import import read_import_history
+from projections.rooms.domain.booking_kinds import is_short_event
 from projections.rooms.domain.limits import LABELS_ASKED_MAX
 from projections.rooms.domain.meeting_times import restrict_to_weeks
 from projections.rooms.domain.name_matching import name_key
@@ -19,7 +20,6 @@ from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CONFIRMED, DENIED, RELEASED
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.imported_request import ImportedRequest
-from projections.rooms.planning.row_dates import is_short_event
 
 RoomsByLine: TypeAlias = dict[int, tuple[str, ...]]
 

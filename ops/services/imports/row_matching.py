@@ -13,6 +13,7 @@ from ops.services.imports.list_reader import ListReader
 from ops.services.imports.recorded_state import RecordedState
 from ops.services.imports.term_for_import import read_import_history
 from ops.services.listings import viewed_day
+from projections.rooms.domain.booking_kinds import is_short_event
 from projections.rooms.domain.dated_times import RoomPlacement
 from projections.rooms.domain.name_matching import name_key
 from projections.rooms.domain.origin import Origin
@@ -27,7 +28,6 @@ from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.matching.comparison_results import Conflict, RowComparison
 from projections.rooms.planning.matching.list_comparison import ListComparison
 from projections.rooms.planning.matching.row_changes import TIMES
-from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.term_bookings import TermBooking
 from projections.rooms.queries.placements import PlacedSection, PlacementQuery
 

@@ -27,6 +27,7 @@ from ops.services.imports.unseated_meetings import read_unseated_meetings
 from ops.services.outside_accounts import university_domains
 from ops.text.reasons import HOURS_CHANGED, IMPORT_UNDONE, ROW_CHANGED, ROW_MISSING
 from projections.rooms.commands import Reserve
+from projections.rooms.domain.booking_kinds import is_short_event
 from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.origin import Origin, origin_of_answer
@@ -40,7 +41,6 @@ from projections.rooms.history.columns import CONFIRMED, DENIED, RELEASED
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.matching.row_instructors import RowInstructors
 from projections.rooms.planning.preview_results import ListPreview
-from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.term_bookings import ImportHistory
 from projections.rooms.queries.pending_decisions import open_denials
 from projections.rooms.queries.undo import state_in_current_term

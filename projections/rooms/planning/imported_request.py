@@ -2,11 +2,11 @@
 
 from typing import Final, NamedTuple
 
+from projections.rooms.domain.booking_kinds import is_short_event
 from projections.rooms.domain.headcount import headcount_as_seats, with_headcount
 from projections.rooms.domain.meeting_times import Hours, Weeks, is_weekly
 from projections.rooms.domain.origin import short_digest
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
-from projections.rooms.planning.row_dates import is_short_event
 
 CALENDAR_DATES: Final = "calendar_dates"
 """In `ImportedRequest.stated` if the list gives dates instead of weeks."""

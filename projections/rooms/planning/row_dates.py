@@ -5,18 +5,12 @@ from functools import lru_cache
 
 from projections.rooms.commands import Amendment
 from projections.rooms.domain.date_scope import date_scope
-from projections.rooms.domain.limits import EXAM_WEEKS_MAX
 from projections.rooms.domain.meeting_times import is_weekly
 from projections.rooms.domain.origin import stated_times
 from projections.rooms.domain.periods import NEVER, Times
 from projections.rooms.domain.requested_dates import has_past_meeting, resolve_dates, week_numbering_calendar
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, requested_times
-
-
-def is_short_event(requirements: Requirements) -> bool:
-    """Return whether a request is for an exam or another short event, rather than for a section's classes."""
-    return 0 < requirements.weeks.bit_count() <= EXAM_WEEKS_MAX
 
 
 def remaining_meetings(times: Requirements, current: Requirements, calendar: TermCalendar | None, since: str) -> Times:

@@ -5,6 +5,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple, TypeAlias
 
+from projections.rooms.domain.booking_kinds import is_exam_booking, is_short_event, list_name_of
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.headcount import headcount_as_seats
@@ -14,10 +15,8 @@ from projections.rooms.domain.periods import NEVER, Times, union
 from projections.rooms.domain.requirements import Requirements, display_name, shown_program
 from projections.rooms.domain.term_calendar import Occurrence, times_within_term
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
-from projections.rooms.planning.booking_kinds import is_exam_booking, list_name_of
 from projections.rooms.planning.import_ids import TransactionIds, derive_next_id
 from projections.rooms.planning.imported_request import ImportedRequest
-from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.state.outcomes import CONFIRMED, TransactionOutcome
 from projections.rooms.state.term import Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel

@@ -5,6 +5,7 @@ from collections.abc import Hashable, Iterator, Sequence
 from itertools import chain
 from typing import Final, NamedTuple
 
+from projections.rooms.domain.booking_kinds import list_name_of
 from projections.rooms.domain.instructors import carry_instructors, handed_over_meetings, taught_meetings
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
@@ -160,18 +161,27 @@ def _additions_to_known_sections(
         names = (name for step in steps for name in step.after.registered_names)
         renamed = (booking for booking in history.revised_bookings(term) if booking.requirements.name)
         for booking in chain(renamed, history.bookings_with_names(term, names, after=0)):
-            for key in () if booking.row in own_rows else section_keys_by_kind(booking):
+            for key in () if booking.row in own_rows else _keys_of_parts(booking):
                 if key not in first_bookings and _had_instructors(booking, steps[0].seq):
                     first_bookings[key] = booking
     additions = []
-    for step in steps:
-        earlier = (first_bookings.get(key, step.after) for key in section_keys_by_kind(step.after))
+    for step in steps if first_bookings else ():
+        earlier = (first_bookings.get(key, step.after) for key in _keys_of_parts(step.after))
         known = [each.at(last_seq) for each in earlier if each.row < step.after.row and not _was_made_with(each, step)]
         times = Times.of(step.after.hours)
         is_parallel = any(each.state != RELEASED and times.overlaps(Times.of(each.hours)) for each in known)
         if known and (step.after.requirements.group or not is_parallel):
             additions.append(step)
     return additions
+
+
+def _keys_of_parts(booking: Booking) -> set[Hashable]:
+    """Return the keys that link a section's bookings: a make-up date in its list, but not another list's exam."""
+    keys = section_keys_by_kind(booking)
+    if (origin := booking.origin) is None:
+        return {*keys}
+    list_name = list_name_of(origin, booking.at(0).requirements)
+    return {*keys, *((*key[:-1], list_name) for key in keys)}
 
 
 def _first_accounts_in_known_sections(history: RequestHistory, steps: Sequence[BookingStep]) -> list[BookingStep]:

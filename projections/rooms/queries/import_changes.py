@@ -7,6 +7,7 @@ from typing import NamedTuple
 from projections.rooms.commands import Amendment, Change, PlacementChange
 from projections.rooms.directory.events import RowsLeftOut
 from projections.rooms.domain.attribution import is_room_batch
+from projections.rooms.domain.booking_kinds import is_short_event
 from projections.rooms.domain.effects import BookingState, effect_between
 from projections.rooms.domain.ended_meetings import (
     altered_past_meetings,
@@ -14,7 +15,6 @@ from projections.rooms.domain.ended_meetings import (
     meetings_ending_in,
     times_between,
 )
-from projections.rooms.domain.limits import EXAM_WEEKS_MAX
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.partial_undo import without_changes_during
 from projections.rooms.domain.periods import ALWAYS, NEVER, Period, Times
@@ -318,7 +318,7 @@ def _build_change(action: UndoAction, booking: Booking, obstacle: Obstacle | Non
 
 def section_keys_by_kind(booking: Booking) -> set[tuple[str, int, str, bool]]:
     """Return a key for each of a booking's sections. A section's exam has another key than its classes."""
-    is_exam = 0 < booking.at(0).requirements.weeks.bit_count() <= EXAM_WEEKS_MAX
+    is_exam = is_short_event(booking.at(0).requirements)
     return {
         (booking.term.name, booking.faculty_id, name, is_exam) for name in (*booking.registered_names, booking.name)
     }

@@ -4,7 +4,6 @@ from datetime import timedelta
 from itertools import combinations, permutations
 
 from ops.text.reasons import IMPORT_UNDONE
-from projections.rooms.domain.limits import EXAM_WEEKS_MAX
 from tests.laws.campus import TERM
 from tests.laws.course_list import overlap, times_of_row
 from tests.laws.edits import NEW_BOOKINGS
@@ -270,15 +269,6 @@ def _(case):
 @allows("mail", "one's own action is no news")
 def _(case):
     return case.change.lecturer == case.subject
-
-
-@allows("mail", "a section's first weekly class is a first booking, even if the section has had a short event")
-def _(case):
-    def has_only_short_rows(rows):
-        return all(len({week_of(day) for day, _, _ in times_of_row(row)}) <= EXAM_WEEKS_MAX for row in rows)
-
-    is_first_class = has_only_short_rows(case.story.earlier_rows[case.section]) and not has_only_short_rows(case.rows)
-    return case.text.startswith("no mail") and is_first_class and set(case.before) <= set(case.after)
 
 
 @allows("mail", "requesters hear of any change")

@@ -8,11 +8,11 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from hashlib import blake2b
 
+from projections.rooms.domain.booking_kinds import is_short_event
 from projections.rooms.domain.meeting_times import hours_overlap
 from projections.rooms.domain.name_matching import name_key
 from projections.rooms.domain.origin import MEANS_LAB, MEANS_TEXT
 from projections.rooms.planning.matching.row_identity import Listed
-from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.term_bookings import TermBooking
 
 

@@ -10,16 +10,16 @@ from enum import IntEnum
 from functools import cached_property
 from typing import NamedTuple, TypeAlias
 
+from projections.rooms.domain.booking_kinds import is_short_event, may_be_tests
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.meeting_times import is_weekly
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.planning.booking_kinds import may_be_tests
 from projections.rooms.planning.matching.list_row import ListRow, room_kind
 from projections.rooms.planning.matching.pairing_pool import Item
 from projections.rooms.planning.matching.regrouping import is_same_room_kind
 from projections.rooms.planning.matching.row_identity import RowIds, course_code
-from projections.rooms.planning.row_dates import is_short_event, remaining_meetings
+from projections.rooms.planning.row_dates import remaining_meetings
 from projections.rooms.planning.term_bookings import TermBooking
 
 

@@ -4,13 +4,12 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Hashable, Iterator, Sequence
 from typing import Final
 
+from projections.rooms.domain.booking_kinds import UNNAMED_EXAMS, is_short_event, list_name_of, may_be_tests
 from projections.rooms.domain.origin import Origin
-from projections.rooms.planning.booking_kinds import UNNAMED_EXAMS, list_name_of, may_be_tests
 from projections.rooms.planning.matching.continued_bookings import ListedMeetings
 from projections.rooms.planning.matching.list_row import ListRow
 from projections.rooms.planning.matching.pairing_pool import Item
 from projections.rooms.planning.matching.regrouping import sections_of
-from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.term_bookings import TermBooking
 
 _UNNAMED: Final = frozenset({"", UNNAMED_EXAMS})

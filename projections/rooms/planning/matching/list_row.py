@@ -3,9 +3,9 @@
 from collections.abc import Hashable, Sequence
 from dataclasses import dataclass
 
+from projections.rooms.domain.booking_kinds import is_short_event
 from projections.rooms.domain.origin import Origin
 from projections.rooms.planning.imported_request import ImportedRequest
-from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.term_bookings import TermBooking
 
 

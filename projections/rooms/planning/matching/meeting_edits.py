@@ -17,6 +17,7 @@ from typing import TypeAlias
 
 from projections.rooms.commands import Amendment
 from projections.rooms.decisions.amendments import apply_amendment
+from projections.rooms.domain.booking_kinds import is_short_event
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import Hours, is_weekly
@@ -26,7 +27,6 @@ from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.series import Series, dated_span_of, match_dormant_cancellations, pair_meetings
 from projections.rooms.domain.series_requirements import with_series, without_dates
 from projections.rooms.domain.term_calendar import InvalidDates, Occurrence, TermCalendar, parse_date
-from projections.rooms.planning.row_dates import is_short_event
 
 Meetings: TypeAlias = frozenset[Occurrence]
 

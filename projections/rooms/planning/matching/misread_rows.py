@@ -3,11 +3,11 @@
 from collections import defaultdict
 from collections.abc import Hashable, Mapping, Sequence
 
+from projections.rooms.domain.booking_kinds import is_short_event
 from projections.rooms.domain.meeting_times import hours_overlap, meetings
 from projections.rooms.planning.connected_groups import connected_groups
 from projections.rooms.planning.matching.list_row import ListRow, is_same_activity, room_kind
 from projections.rooms.planning.matching.pairing_pool import Item, PairingPool, weekly_key
-from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.term_bookings import TermBooking
 
 

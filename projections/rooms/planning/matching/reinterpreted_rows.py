@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from itertools import chain
 from operator import attrgetter
 
+from projections.rooms.domain.booking_kinds import is_short_event
 from projections.rooms.domain.name_matching import name_key
 from projections.rooms.planning.matching.changed_meanings import (
     find_groups,
@@ -20,7 +21,6 @@ from projections.rooms.planning.matching.list_row import ListRow, room_kind
 from projections.rooms.planning.matching.pairing_pool import PairingPool
 from projections.rooms.planning.matching.row_identity import Listed
 from projections.rooms.planning.matching.unstated_fields import kept_values
-from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.term_bookings import TermBooking
 
 

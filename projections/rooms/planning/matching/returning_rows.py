@@ -4,11 +4,11 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from datetime import date, timedelta
 
+from projections.rooms.domain.booking_kinds import is_short_event
 from projections.rooms.domain.name_matching import name_key
 from projections.rooms.domain.periods import Times, union
 from projections.rooms.planning.matching.meeting_edits import listed_meetings
 from projections.rooms.planning.matching.row_identity import Listed, RowIds, has_become_exam_or_course
-from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.term_bookings import ImportHistory, TermBooking
 from projections.rooms.state.term import Term
 

@@ -7,6 +7,7 @@ The last import is the booking's `Origin`. The row differs from it in `changed_f
 from collections.abc import Sequence
 from typing import Any, Final, NamedTuple
 
+from projections.rooms.domain.booking_kinds import is_short_event
 from projections.rooms.domain.enrollments import meeting_days
 from projections.rooms.domain.meeting_times import hours_overlap, is_weekly
 from projections.rooms.domain.origin import Origin, stated_times
@@ -23,11 +24,7 @@ from projections.rooms.planning.matching.unstated_fields import (
     keeps_dates,
     states_field,
 )
-from projections.rooms.planning.row_dates import (
-    is_short_event,
-    remaining_meetings,
-    was_rounded_to_weeks,
-)
+from projections.rooms.planning.row_dates import remaining_meetings, was_rounded_to_weeks
 from projections.rooms.planning.term_bookings import TermBooking
 from projections.rooms.policies.best_fit import rooms_suitable_for
 from projections.rooms.state.term import Term

@@ -5,6 +5,7 @@ from collections.abc import Collection, Hashable, Sequence
 from dataclasses import replace
 from itertools import chain
 
+from projections.rooms.domain.booking_kinds import is_short_event
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.origin import MEANS_WEEKS, Origin, stated_times
 from projections.rooms.domain.periods import Times, union
@@ -42,7 +43,7 @@ from projections.rooms.planning.matching.row_changes import (
 )
 from projections.rooms.planning.matching.row_merger import RowMerger
 from projections.rooms.planning.matching.row_pairing import RowPairing
-from projections.rooms.planning.row_dates import is_over, is_short_event
+from projections.rooms.planning.row_dates import is_over
 from projections.rooms.planning.term_bookings import TermBooking
 from projections.rooms.state.outcomes import CONFIRMED, DENIED
 from projections.rooms.state.term import Term

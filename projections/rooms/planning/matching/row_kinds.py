@@ -8,9 +8,9 @@ from collections import defaultdict
 from collections.abc import Hashable, Sequence
 from itertools import chain
 
+from projections.rooms.domain.booking_kinds import is_short_event, may_be_tests
 from projections.rooms.domain.limits import EXAM_WEEKS_MAX, TEST_WEEKS_MAX
 from projections.rooms.domain.meeting_times import SLOTS_A_DAY, hours_overlap, is_weekly
-from projections.rooms.planning.booking_kinds import may_be_tests
 from projections.rooms.planning.matching.continued_bookings import (
     Continuation,
     Evidence,
@@ -22,7 +22,6 @@ from projections.rooms.planning.matching.continued_bookings import (
 )
 from projections.rooms.planning.matching.list_row import ListRow
 from projections.rooms.planning.matching.pairing_pool import Item
-from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.term_bookings import TermBooking
 
 

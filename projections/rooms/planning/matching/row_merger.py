@@ -5,13 +5,13 @@ from contextlib import suppress
 from dataclasses import replace
 
 from projections.rooms.commands import Amendment
+from projections.rooms.domain.booking_kinds import is_short_event, may_be_tests
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.meeting_times import Hours, is_weekly
 from projections.rooms.domain.origin import KEPT_LATER, Origin, stated_times
 from projections.rooms.domain.requested_dates import has_past_meeting, resolve_dates, week_numbering_calendar
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, parse_date, requested_times
-from projections.rooms.planning.booking_kinds import may_be_tests
 from projections.rooms.planning.matching.list_row import ListRow
 from projections.rooms.planning.matching.meeting_edits import (
     MeetingEdits,
@@ -39,11 +39,7 @@ from projections.rooms.planning.matching.row_changes import (
 from projections.rooms.planning.matching.unstated_fields import (
     with_kept_meanings,
 )
-from projections.rooms.planning.row_dates import (
-    is_short_event,
-    limit_row_from_today,
-    with_new_times,
-)
+from projections.rooms.planning.row_dates import limit_row_from_today, with_new_times
 from projections.rooms.planning.term_bookings import TermBooking
 
 

@@ -2,9 +2,9 @@
 
 from ops.text.corrections import requirements_in_words
 from ops.text.translations import Translations
+from projections.rooms.domain.booking_kinds import is_short_event
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.planning.row_dates import is_short_event
 
 
 def section_details_in_words(

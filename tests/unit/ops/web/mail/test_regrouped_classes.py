@@ -108,6 +108,16 @@ def test_lecturer_of_the_day_that_stays_gets_no_mail(term):
     assert summarize(mail) == to_both("Thu Large Previously Thu Medium")
 
 
+@pytest.mark.parametrize("is_in_its_list", [True, False])
+def test_single_date_is_news_only_if_it_is_in_the_list_of_its_class(term, is_in_its_list):
+    header = "Faculty,Course,Section,Hours,Weeks,accounts\n"
+    weekly, single = f"1,Art,01,Tu 8-10,,{ANA}\n", f"1,Art,01,Fr 8-10,5-5,{ANA}\n"
+    Path("list.csv").write_text(header + weekly)
+    term.run("import", "list.csv")
+    Path("list.csv").write_text(header + weekly * is_in_its_list + single)
+    assert (TO_ANA in term.run("import", "list.csv", *["--list=exams"] * (not is_in_its_list))) == is_in_its_list
+
+
 def test_division_names_the_day_that_it_drops_and_its_undo_adds(term):
     term.send(row(hours="Tu Th Fr 8-10"))
     assert summarize(term.send(*DIVIDED)) == {

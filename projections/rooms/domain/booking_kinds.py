@@ -2,17 +2,21 @@
 
 from typing import Final
 
-from projections.rooms.domain.limits import TEST_WEEKS_MAX
+from projections.rooms.domain.limits import EXAM_WEEKS_MAX, TEST_WEEKS_MAX
 from projections.rooms.domain.meeting_times import is_weekly
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.planning.row_dates import is_short_event
 
 UNNAMED_EXAMS: Final = "\nunnamed exams"
 """The list of the exams that releases up to 0.11.0 imported without a name. No user can give a list this name.
 
 Those releases told such a list from the unnamed list of classes, whose short rows have `Origin.is_beside_classes`.
 """
+
+
+def is_short_event(requirements: Requirements) -> bool:
+    """Return whether a request is for an exam or another short event, rather than for a section's classes."""
+    return 0 < requirements.weeks.bit_count() <= EXAM_WEEKS_MAX
 
 
 def may_be_tests(times: Requirements) -> bool:
