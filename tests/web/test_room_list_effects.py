@@ -14,7 +14,8 @@ def preview_rooms(visit, term, rows, language):
     page = visit("/periodos", language=language)
     page.fill("#periodo", term)
     page.set_input_files("#archivo", {"name": "rooms.csv", "mimeType": "text/csv", "buffer": (HEADER + rows).encode()})
-    page.get_by_role("button", name={"en": "Preview", "es": "Vista previa"}[language]).click()
+    with page.expect_navigation():
+        page.get_by_role("button", name={"en": "Preview", "es": "Vista previa"}[language]).click()
     return page
 
 
@@ -37,7 +38,8 @@ def test_class_whose_room_lost_a_feature_is_under_today_until_it_moves(site, vis
     page.goto(f"/hoy?periodo={term}")
     expect(page.locator("#lacks_feature")).to_contain_text(f"Cinema: {term}-2 {problem}")
     assert [row["kind"] for row in site.rows("today", "--term", term)] == ["lacks_feature"]
-    page.click("#lacks_feature-action")
+    with page.expect_navigation():
+        page.click("#lacks_feature-action")
     page.check(f"[name=destino][value={term}-1]")
     for _ in ("preview", "confirm"):
         with page.expect_navigation():
