@@ -143,7 +143,9 @@ class Scene(dict):
 
         def send_list(seats):
             text = f"{SECTIONS}{self['faculty']},{course},{seats},Su 12-14".encode()
-            return api.call("PUT", f"/terms/{self['term']}/sections", text, token=self._token).json["sections"][0]
+            return api.call("PUT", f"/terms/{self['term']}/sections?force=true", text, token=self._token).json[
+                "sections"
+            ][0]
 
         api.run("change", send_list(10)["transaction_id"], "--seats", 11)
         send_list(12)

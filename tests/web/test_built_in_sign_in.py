@@ -347,7 +347,7 @@ def test_address_outside_the_domains_gets_a_warning(site, tmp_path, account, is_
     assert (warning in site.browse(f"/sistema/accesos?persona={account}", language="en").text("main")) == is_outside
 
     (tmp_path / "list.csv").write_text(f"faculty,program,hours,accounts\n2,Of {account},Fr 9-10,{account}\n")
-    result = aulario("import", tmp_path / "list.csv", "--yes", "--dir", site.cluster.directory)
+    result = aulario("import", tmp_path / "list.csv", "--yes", "--force", "--dir", site.cluster.directory)
     assert ("outside the university's domains" in " ".join((result.stdout + result.stderr).split())) == is_outside
     page = site.browse(f"/solicitudes/{site.rows('explain', account)[0]['number']}/cambiar", language="en")
     page.fill("[name=cuentas]", f"other.{account}")

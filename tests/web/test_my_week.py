@@ -177,7 +177,7 @@ def test_a_class_that_an_import_replaces_is_listed_once(site):
     for classrooms, day in ((1, "2026-08-24"), (2, "2026-08-26")):
         site.cluster.set_time(f"{day} 10:00")
         path.write_text(f'Faculty,Course,Hours,Classrooms,Accounts\n2,Drama,"Tu Fr 18-19",{classrooms},jo@example.edu')
-        site.run("import", path, "--term", TERM, "--yes")
+        site.run("import", path, "--term", TERM, "--yes", "--force")
     lecturer = ProxyClient(site, "jo@example.edu")
     assert (lecturer.texts("#week li b"), lecturer.texts("#bookings a")) == (["Drama", "Drama"], ["Drama"])
     assert "Cancelled" not in lecturer.text("main")

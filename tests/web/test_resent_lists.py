@@ -114,6 +114,7 @@ def test_missing_sections_of_other_courses_are_folded_unless_they_are_released(p
     assert page.text("#released h2") == "31 missing sections will be released"
     names = page.texts("#released > table a")
     assert (names[0], len(names), page.count("#missing")) == ("Law 02", 31, 0)
+    page.click("A new version of this list")
     page.click("Release 31 bookings")
     assert page.text("#released h2") == "31 missing sections were released"
 

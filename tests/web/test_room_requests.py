@@ -383,14 +383,14 @@ def test_a_changed_row_names_the_request_that_blocks_it(site, lecturer, room, tm
     path.write_text(f"Faculty,Course,Hours,Features\n1,Longer {room},We 13-14,{room}")
     site.run("import", path, "--term", TERM, "--yes", "--force")
     path.write_text(path.read_text().replace("13-14", "13-15"))
-    output = " ".join(site.run("import", path, "--term", TERM, "--yes", code=1).split())
+    output = " ".join(site.run("import", path, "--term", TERM, "--yes", "--force", code=1).split())
     assert f"{room} is held for pending request {number_in(url)}, In the way" in output
 
 
 def test_a_section_that_loses_its_named_room_names_the_request(site, lecturer, room, tmp_path):
     url, path = ask(lecturer, room, "In the way", repetir="semanal"), tmp_path / "courses.csv"
     path.write_text(f"Faculty,Course,Hours,Room\n1,Named {room},We 14-15,{room}")
-    output = " ".join(site.run("import", path, "--term", TERM, "--keep-rooms", "--yes").split())
+    output = " ".join(site.run("import", path, "--term", TERM, "--keep-rooms", "--yes", "--force").split())
     assert f"{room} is held for pending request {number_in(url)}, In the way" in output
 
 
