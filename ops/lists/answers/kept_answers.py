@@ -92,7 +92,7 @@ def read_with_answers(
     return replace(reading.result, answer_notes=notes, answers_to_save=change, answers_to_copy=copy)
 
 
-class _Attempt(NamedTuple):
+class _AnsweredReading(NamedTuple):
     known: KnownAnswers
     options: ListOptions
     reading: Reading
@@ -100,18 +100,18 @@ class _Attempt(NamedTuple):
 
 def _find_reading(
     source: DecodedFile, options: ListOptions, answers: Answers, read: Callable[[ListOptions], RequestImport]
-) -> _Attempt:
+) -> _AnsweredReading:
     """Read a list with its own answers, unless the term's bookings show that other answers made them."""
     header = ListHeader(source, options.sheets)
     records = [record for record in options.saved_answers or () if ROOM_LISTS not in record.faculty_ids]
     records = without_copied_records(records, options.list_name)
 
-    def read_with(preferred: PreferredLists) -> _Attempt:
+    def read_with(preferred: PreferredLists) -> _AnsweredReading:
         known, list_options = _collect_answers(source, options, answers, header, records, preferred)
         table_options, notes = _choose_table(source, list_options, known)
         is_renamed = preferred[0] != options.list_name
         reading = _read_with_table(read, list_options, table_options, notes, known, is_renamed=is_renamed)
-        return _Attempt(known, list_options, reading)
+        return _AnsweredReading(known, list_options, reading)
 
     first = read_with(own_sources(options))
     if options.list_name is None or not has_bookings(first.reading.result, options.details):
@@ -120,7 +120,9 @@ def _find_reading(
     return first if options.list_name else _read_as_other_file(first, read_with)
 
 
-def _read_as_other_list(first: _Attempt, read_with: Callable[[PreferredLists], _Attempt]) -> _Attempt:
+def _read_as_other_list(
+    first: _AnsweredReading, read_with: Callable[[PreferredLists], _AnsweredReading]
+) -> _AnsweredReading:
     """Read a list with the answers of the list whose bookings most of its rows have, if there is one.
 
     A list that changes its name must give its rows the names that their bookings have.
@@ -142,7 +144,9 @@ def _read_as_other_list(first: _Attempt, read_with: Callable[[PreferredLists], _
     return best
 
 
-def _read_as_other_file(first: _Attempt, read_with: Callable[[PreferredLists], _Attempt]) -> _Attempt:
+def _read_as_other_file(
+    first: _AnsweredReading, read_with: Callable[[PreferredLists], _AnsweredReading]
+) -> _AnsweredReading:
     """Read an unnamed list with answers from before format level 7, if they fit its titles better, and its bookings.
 
     A faculty could then send several files without names, each with its own answers.
