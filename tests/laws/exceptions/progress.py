@@ -142,6 +142,20 @@ def _(case):
     return lacks_part or case.sections - case.listed.sections.keys()
 
 
+@allows(
+    "effect conflict",
+    "without --release-missing, a change between a class and one of its weeks is unclear",
+    skips_section=True,
+)
+def _(case):
+    old, new = ({time for row in rows for time in times_of_row(row)} for rows in (case.former_rows, case.rows))
+    fewer, more = sorted(len({week_of(day) for day, _, _ in times}) for times in (old, new))
+    shares_meeting = any(each.overlaps(*time) for each in case.before for time in new)
+    return (
+        "--release-missing" not in case.options and fewer == 1 < more and shares_meeting and case.after == case.before
+    )
+
+
 @allows("effect conflict", "without --release-missing, a move among several parts is unclear")
 def _(case):
     for section in case.sections if case.rows and "--release-missing" not in case.options else ():

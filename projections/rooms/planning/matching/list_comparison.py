@@ -307,7 +307,12 @@ class ListComparison:
         # A weekly booking with an exam's hours could also be a class, so only a person may decide.
         if options.replaces is None or options.adopts:
             self._pairing.pair_misread_exams()
+        self._pairing.mark_rows_beside_missing_bookings(self._overlaps_own_booking)
         return rows, joined
+
+    def _overlaps_own_booking(self, row: ListRow, booking: TermBooking) -> bool:
+        listed, booked = (self._merger.meetings(item.origin.times, booking) for item in (row, booking))
+        return self._ownership.owns(booking) and listed.overlaps(booked)
 
     def _compare_timed_rows(self, rows: Sequence[ListRow], released: Sequence[TermBooking]) -> dict[int, RowComparison]:
         compared = {row.index: self._comparer.compare(row) for row in rows}

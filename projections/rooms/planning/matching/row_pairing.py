@@ -93,6 +93,17 @@ class RowPairing:
         """Pair the exams whose dates an earlier release dropped with the weekly bookings that it made of them."""
         pair_exams_without_dates(self._pool, self._own)
 
+    def mark_rows_beside_missing_bookings(self, overlaps: PairTest) -> None:
+        """Leave it to a person if a new row would meet at the same time as a booking that its section keeps.
+
+        A class that is cut to one week cannot be told from an exam in one of its meetings.
+        """
+        staying = [each for each in _with_origins(self._active) if not all(map(self._is_complete, sections_of(each)))]
+        for rows, bookings in self._pool.group_by_key(staying, lambda item: (*sections_of(item), room_kind(item))):
+            for row in rows:
+                if overlapped := [booking for booking in bookings if overlaps(row, booking)]:
+                    self._pool.mark_unclear([row], overlapped)
+
     def find_returning_rows(self, withdrawn: Iterable[TermBooking]) -> dict[int, list[TermBooking]]:
         """Return, by the index of an unpaired row, the request that was withdrawn when the row last left the list."""
         own = sorted(filter(self.is_from_this_list, withdrawn), key=lambda booking: booking.outcome.seq)

@@ -101,12 +101,11 @@ def test_further_row_may_meet_on_a_cancelled_day(office):
     assert office.times("Art", 4) == ["Mo 14"]
 
 
-@pytest.mark.parametrize("options", [(), ("--list", "exams")])
 @pytest.mark.parametrize("hours", ["8-10", "14-16"])
-def test_exam_may_take_the_day_or_hours_of_a_cancelled_class(office, hours, options):
+def test_exam_may_take_the_day_or_hours_of_a_cancelled_class(office, hours):
     office.send(ranged("Art", "Mo 8-10"))
     office.cancel("Art", day(10))
-    assert office.send(f"Art,1,20,{day(10)},{hours},Exam\n", *options, header=EXAMS) == ["new"]
+    assert office.send(f"Art,1,20,{day(10)},{hours},Exam\n", "--list", "exams", header=EXAMS) == ["new"]
     assert office.times("Art", 10) == [f"Mo {hours.split('-')[0]}"]
     assert office.send(ranged("Art", "Mo 8-10", students=25)) == ["changed"]
 

@@ -472,12 +472,12 @@ def test_named_lists_without_meeting_times_are_kept_apart():
     assert registrar.kinds() == ["new", "Art"]
 
 
-@pytest.mark.parametrize(("old", "new", "meetings"), [("1-4", "1-3", [3]), ("1-3", "1-4", [4]), ("1-4", "4-4", [4, 1])])
-def test_short_course_can_change_its_length_and_an_exam_at_its_hours_is_new(registrar, old, new, meetings):
+@pytest.mark.parametrize(("old", "new", "meetings"), [("1-4", "1-3", [3]), ("1-3", "1-4", [4]), ("1-4", "4-4", [4])])
+def test_short_course_can_change_its_length_and_one_later_week_is_a_conflict(registrar, old, new, meetings):
     registrar.send(f"Art,A,30,Mo 8-10,{old}", WEEKS)
     for _ in range(2):
         registrar.send(f"Art,A,30,Mo 8-10,{new}", WEEKS, **ASKING)
-    assert registrar.kinds() == ["unchanged", *["Art A"] * (len(meetings) - 1)]
+    assert registrar.kinds() == ["conflicting" if new == "4-4" else "unchanged"]
     assert [len(section.meeting_times.occurrences()) for section in registrar.sections()] == meetings
 
 

@@ -189,6 +189,16 @@ def test_requests_without_times_are_not_booked_again_under_a_name(office):
     assert sum(each.state == "confirmed" for each in office.campus.history.bookings(TERM)) == 3
 
 
+@pytest.mark.parametrize("order", [1, -1])
+def test_row_that_changes_between_a_class_and_one_week_is_not_booked_twice(office, order):
+    old, new = (ranged("Art", "Mo 8-10"), dated("Art", "Mo 8-10", [5]))[::order]
+    others = ranged("Law", "Tu 10-12") + ranged("Music", "Th 10-12")
+    send(old + others)
+    assert (send(new + others).status, office.times("Art", 5)) == (1, ["Mo 8"])
+    assert send(new + others, COMPLETE).status == 0
+    assert len(office.meetings("Art")) == (1 if order == 1 else 10)
+
+
 def test_lists_with_and_without_times_are_separate(office):
     for _ in range(2):
         assert send(CLASSES, COMPLETE).status == 0

@@ -63,7 +63,7 @@ def test_rows_that_were_one_booking_are_divided_in_a_running_term(office):
 def test_tests_with_their_own_title_do_not_take_the_class(office):
     header = RANGED.replace("\n", ",Title\n")
     office.send(f"Art,1,20,Mo 8-10,,{WHOLE_TERM},Drawing\n", header=header)
-    office.send(f'Art,1,20,Mo 8-10,"4,8",{WHOLE_TERM},Test\n', header=header)
+    office.send(f'Art,1,20,Mo 8-10,"4,8",{WHOLE_TERM},Test\n', "--list", "tests", header=header)
     assert weeks(office, "Art") == [1, 2, 3, 4, 4, 5, 6, 7, 8, 8, 9, 10]
 
 
