@@ -311,8 +311,7 @@ class ListComparison:
         return rows, joined
 
     def _overlaps_own_booking(self, row: ListRow, booking: TermBooking) -> bool:
-        listed, booked = (self._merger.meetings(item.origin.times, booking) for item in (row, booking))
-        return self._ownership.owns(booking) and listed.overlaps(booked)
+        return self._ownership.owns(booking) and self._merger.overlaps(row, booking)
 
     def _compare_timed_rows(self, rows: Sequence[ListRow], released: Sequence[TermBooking]) -> dict[int, RowComparison]:
         compared = {row.index: self._comparer.compare(row) for row in rows}

@@ -91,6 +91,10 @@ class RowDifferences:
     def meetings(self, times: Requirements, booking: TermBooking) -> Times:
         return remaining_meetings(times, booking.outcome.fit, self._term.calendar, self._effective_from)
 
+    def overlaps(self, row: ListRow, booking: TermBooking) -> bool:
+        """Return whether a row and a booking's last import have coming meetings at the same time."""
+        return self.meetings(row.origin.times, booking).overlaps(self.meetings(booking.origin.times, booking))
+
     def has_coming_meetings(self, booking: TermBooking) -> bool:
         """Return whether a booking's times go on. A meeting that was moved past a class's end does not count."""
         current = booking.outcome.fit

@@ -216,7 +216,6 @@ class RowComparer:
 
     def _overlapping_bookings(self, row: ListRow, bookings: Sequence[TermBooking]) -> list[TermBooking]:
         """A section's lab is another class than its lecture, unless they have the same hours."""
-        meetings = self._merger.meetings
         overlapping = []
         for booking in bookings:
             is_same_kind = room_kind(booking) == room_kind(row) or have_same_hours(row, booking)
@@ -224,7 +223,7 @@ class RowComparer:
             has_same_length = is_short_event(row.origin.times) == is_short_event(booking.origin.times)
             if not (is_same_kind and (has_same_length or is_same_activity(row, booking))):
                 continue
-            if meetings(row.origin.times, booking).overlaps(meetings(booking.origin.times, booking)):
+            if self._merger.overlaps(row, booking):
                 overlapping.append(booking)
         return overlapping
 

@@ -98,7 +98,8 @@ class RowPairing:
 
         A class that is cut to one week cannot be told from an exam in one of its meetings.
         """
-        staying = [each for each in _with_origins(self._active) if not all(map(self._is_complete, sections_of(each)))]
+        unpaired = _with_origins(self._pool.open_bookings(self._active))
+        staying = [each for each in unpaired if not all(map(self._is_complete, sections_of(each)))]
         for rows, bookings in self._pool.group_by_key(staying, lambda item: (*sections_of(item), room_kind(item))):
             for row in rows:
                 if overlapped := [booking for booking in bookings if overlaps(row, booking)]:
