@@ -21,7 +21,12 @@ def detach_from_parent(parent_pid: int, keep: int | None = None) -> None:
     else:
         os.closerange(3, keep)
     # Inherited descriptors would keep ports, connections and the data directory's lock open.
-    os.closerange(3 if keep is None else keep + 1, max(map(int, os.listdir("/proc/self/fd"))) + 1)
+    close_descriptors_from(3 if keep is None else keep + 1)
     die_with_parent(parent_pid)
     with suppress(OSError):
         Path("/proc/self/oom_score_adj").write_bytes(b"1000")  # if memory runs out, kill the child, not the parent
+
+
+def close_descriptors_from(lowest: int) -> None:
+    """Close the open descriptors from `lowest` up. Some builds of Python make a system call for each possible one."""
+    os.closerange(lowest, max(map(int, os.listdir("/proc/self/fd"))) + 1)

@@ -15,6 +15,7 @@ from importlib import import_module
 from pathlib import Path
 from typing import Final, NoReturn
 
+from nodes.process.forked_child import close_descriptors_from
 from nodes.process.interrupts import SIGNALS
 
 ENTRY_MODULE: Final = "ops.cli"
@@ -37,7 +38,7 @@ def run_cli_in_forked_child(command: Sequence[str], arguments: Sequence[str], en
     exit_code = 1
     try:
         gc.freeze()  # collecting an inherited file object could close a new file that reuses its descriptor
-        os.closerange(3, os.sysconf("SC_OPEN_MAX"))
+        close_descriptors_from(3)
         os.environ.clear()
         os.environ.update(environ)
         _set_process_title(command)
