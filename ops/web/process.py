@@ -35,7 +35,7 @@ from ops.web.readiness import ReadinessMiddleware
 from ops.web.response_times import ResponseTimeMiddleware
 from ops.web.rooms.app import build_app
 from ops.web.security_middleware import with_proxy_scheme
-from ops.web.server import WebApp, build_asgi_app, compile_templates
+from ops.web.server import WebApp, build_asgi_app, compile_templates, use_template_cache
 from ops.web.temporary_failures import TemporaryFailureMiddleware
 from ops.web.views.room_map import RoomMapBuilder
 lazy from ops.chat.bootstrap import locate_chat
@@ -189,9 +189,10 @@ def serve(
     certificate = https.certificate if https else None
     parts = _build_apps(directory, config, follower)
     app, hub = build_asgi_app(parts, people, config.web.hosts, certificate.names if certificate else list)
+    use_template_cache(parts, directory)
     has_peers = spans_machines(config)
     if has_peers:  # a standby serves its first page during a failover, and compiling it would block every request
-        compile_templates(parts, directory)
+        compile_templates(parts)
     app = ReadinessMiddleware(app, people, follower, config, has_peers)
     app = TemporaryFailureMiddleware(app, is_stopping=lambda: server.should_exit)
     app = timed_app = ResponseTimeMiddleware(app)

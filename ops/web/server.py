@@ -297,10 +297,14 @@ def _mount_static_files(path: str, folder: Path) -> Mount:
     return Mount(path, StaticFiles(directory=folder / "static", check_dir=False))
 
 
-def compile_templates(parts: Sequence[WebApp], directory: Path | None = None) -> None:
-    """Load every template now, instead of when a page first needs it. Use the cache in a cluster's `directory`."""
+def use_template_cache(parts: Sequence[WebApp], directory: Path) -> None:
+    """Keep compiled templates in a cluster's directory. Otherwise each forked worker would compile its page again."""
+    _templates_of(parts).bytecode_cache = TemplateCache(directory, _TEMPLATE_OPTIONS)
+
+
+def compile_templates(parts: Sequence[WebApp]) -> None:
+    """Load every template now, instead of when a page first needs it."""
     templates = _templates_of(parts)
-    templates.bytecode_cache = None if directory is None else TemplateCache(directory, _TEMPLATE_OPTIONS)
     for name in templates.list_templates(extensions=["html"]):
         templates.get_template(name)
 

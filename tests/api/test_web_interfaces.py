@@ -101,6 +101,17 @@ def test_restarted_interface_compiles_no_template_and_backups_omit_its_cache(api
     assert cached_names and cached_names.isdisjoint(path.name for path in tmp_path.rglob("*"))
 
 
+def test_interface_on_one_machine_reuses_a_page_that_another_process_compiled(api, writer, monkeypatch):
+    shutil.rmtree(api.directory / "cache")
+    server._template_environment.cache_clear()
+    with second_writer(writer) as (other, _):
+        assert other.api.send("GET", "/entrar").status == 200
+    server._template_environment.cache_clear()
+    monkeypatch.delattr(Environment, "compile")
+    with second_writer(writer) as (other, _):
+        assert other.api.send("GET", "/entrar").status == 200
+
+
 def test_interface_whose_log_falls_behind_refuses_grant_holders(api, writer, monkeypatch, tmp_path):
     config = api.cluster.config
     writer.request("first")  # its token is in the log from now on
