@@ -64,7 +64,7 @@ _TITLE_WORDS: Final = {
 """Column titles that reveal a file's language."""
 
 _SECOND_T: Final = re.compile(r"(?<![a-ln-z])(t\W*w\W*)t(?![uh])")
-_THREE_JOINED: Final = re.compile(r"[^\W\d]{2,}-[^\W\d]{2,}-[^\W\d]{2,}")
+_THREE_JOINED: Final = re.compile(r"[^\W\d]{2}-[^\W\d]{2,}-[^\W\d]{2}")
 _AND: Final = word_set("y e and und et i en och ja dan и de das los feira von from")
 _UNTIL: Final = word_set("- a to bis ate until through")
 _CONJUNCTIONS: Final = _AND | _UNTIL
