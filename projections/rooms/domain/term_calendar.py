@@ -232,9 +232,10 @@ class TermCalendar:
 
     def _weeks_by_day(self, first: date, last: date) -> tuple[Weeks, ...]:
         weeks = [0] * len(DAYS)
-        for offset in range((last - first).days + 1):
+        for offset in range(min((last - first).days + 1, len(DAYS))):
             day = first + timedelta(offset)
-            weeks[day.weekday()] |= 1 << self.week_of(day) - 1
+            week_count = (last - day).days // len(DAYS) + 1
+            weeks[day.weekday()] = ((1 << week_count) - 1) << (self.week_of(day) - 1)
         return tuple(weeks)
 
 
