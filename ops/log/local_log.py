@@ -21,7 +21,7 @@ from ops.log.commit_points import CommittedEvent
 from ops.log.log_coverage import describe_backup_time
 from ops.log.log_point import LogPoint
 from ops.log.log_source import LogSource, choose_current_log, choose_longest_log, wait_for_event
-from ops.log.subprocess_reader import SubprocessKilled, call_in_child_process, iterate_in_child_process
+from ops.log.subprocess_reader import NowReading, SubprocessKilled, call_in_child_process, iterate_in_child_process
 lazy from es.replication.fold import Fold
 lazy from nodes.rooms.wire.messages import Receipt
 lazy from ops.config.catalog_file import create_configured_machine
@@ -51,21 +51,17 @@ class LocalLog:
         self, check: Callable[[LogSource], None], at: LogPoint | None = None
     ) -> tuple[RequestHistory, LogSource]:
         """Return the history for a listing. `check` gets its source first, and reports if that may be outdated."""
-        with self.select() as source:
-            check(source)
-            return self._update(source) if at is None else _read_history(source, empty_history(), at), source
+        return self._read(choose_current_log, check, at)
 
     def stored(self) -> RequestHistory:
         """Return the history for a hint. This does not ask the primary, so it never waits."""
-        with self.select(choose_longest_log) as source:
-            return self._update(source)
+        return self._read(choose_longest_log, lambda _source: None)[0]
 
     def after(self, receipt: Receipt | None) -> RequestHistory | None:
         """Return the history once it has this event or, without one, is current. None if no readable log gets there."""
         choose: _ChooseLog = choose_current_log if receipt is None else partial(_wait_for_receipt, receipt)
-        with suppress(OperationError, EsError, OSError, SubprocessKilled), self.select(choose) as source:
-            source.require_current()
-            return self._update(source)
+        with suppress(OperationError, EsError, OSError, SubprocessKilled):
+            return self._read(choose, LogSource.require_current)[0]
         return None
 
     def kept(self) -> RequestHistory | None:
@@ -86,31 +82,47 @@ class LocalLog:
             yield from iterate_in_child_process(source.data_dir, replay_and_read)
 
     @contextmanager
-    def select(self, choose: _ChooseLog = choose_current_log) -> Iterator[LogSource]:
+    def select(self) -> Iterator[LogSource]:
         """Choose the log. If it cannot be read inside the block, the error also names the other servers' logs."""
+        with self._prepare_choice(choose_current_log) as (path, choose_source):
+            yield call_in_child_process(path, choose_source) if self._data_dir is None else choose_source()
+
+    @contextmanager
+    def _prepare_choice(self, choose: _ChooseLog) -> Iterator[tuple[Path, Callable[[], LogSource]]]:
+        """Yield the path to blame for a crash, and the function with which a child process chooses the log."""
         if self._data_dir is not None:
             note = describe_backup_time(self._data_dir) or "a server's log on another machine may go further"
-            yield LogSource(self._data_dir, note)
+            yield self._data_dir, partial(LogSource, self._data_dir, note)
             return
         config = self._load_config()
         logs = reader.local_log_directories(config)
         hint = f": to read another server's log, name its directory ({', '.join(map(str, logs))})" if logs[1:] else ""
         try:
-            yield call_in_child_process(reader.path_for_crash_message(logs), partial(choose, config, logs))
+            yield reader.path_for_crash_message(logs), partial(choose, config, logs)
         except PermissionError as error:
             raise PermissionError(error.errno, f"{error.strerror}{hint}", error.filename) from None
         except LogError as error:
             raise type(error)(f"{error}{hint}") from None
 
-    def _update(self, source: LogSource) -> RequestHistory:
-        history = self._history or empty_history()
-        self._history = None  # a failure may leave it half updated
-        history.zone = initial_zone()  # the configuration may have changed
-        self._file_version = _file_version(source.data_dir)
-        self._history = history = _read_history(source, history)
+    def _read(
+        self, choose: _ChooseLog, check: Callable[[LogSource], None], at: LogPoint | None = None
+    ) -> tuple[RequestHistory, LogSource]:
+        """Choose a log and read it in the same child, because a fork takes longer than reading a few new events."""
+        with self._prepare_choice(choose) as (path, choose_source):
+            history = self._history if self._history is not None and at is None else empty_history()
+            history.zone = initial_zone()  # the configuration may have changed
+            send = partial(_choose_and_send_log, choose_source, history, at)
+            with closing(iterate_in_child_process(path, send)) as messages:
+                source, file_version = next(messages)
+                check(source)
+                if at is not None:
+                    return _receive_history(source, history, messages), source
+                self._history = None  # a failure may leave it half updated
+                self._file_version = file_version
+                self._history = history = _receive_history(source, history, messages)
         if history.directory.time_zone:  # a log that lags must not clear the zone that the servers reported
             set_logged_zone(history.directory.time_zone)
-        return history
+        return history, source
 
 
 def empty_history() -> RequestHistory:
@@ -131,18 +143,26 @@ def _wait_for_receipt(receipt: Receipt, config: ClusterConfig, logs: Sequence[Pa
     return wait_for_event(config, logs, CommittedEvent(receipt.seq, receipt.hash), deadline_s)
 
 
-def _read_history(source: LogSource, history: RequestHistory, at: LogPoint | None = None) -> RequestHistory:
+def _receive_history(source: LogSource, history: RequestHistory, messages: Iterator[Any]) -> RequestHistory:
     """Advance and return `history`, or a new one if this log does not continue it, as when it lags behind."""
-    with closing(iterate_in_child_process(source.data_dir, partial(_send_log, source, history, at))) as messages:
-        continues, snapshot, end_seq = next(messages)
-        history = history if continues else empty_history()
-        with nullcontext() if history.seq else freezing_new_objects():  # it usually lives as long as this process
-            if snapshot is not None:
-                restore(history, snapshot)
-            batches = decode_stored_batches(source.data_dir, chain.from_iterable(messages))
-            for batch in reader.limit_batches(batches, history.seq + 1, end_seq):
-                history.apply(batch)
+    continues, snapshot, end_seq = next(messages)
+    history = history if continues else empty_history()
+    with nullcontext() if history.seq else freezing_new_objects():  # it usually lives as long as this process
+        if snapshot is not None:
+            restore(history, snapshot)
+        batches = decode_stored_batches(source.data_dir, chain.from_iterable(messages))
+        for batch in reader.limit_batches(batches, history.seq + 1, end_seq):
+            history.apply(batch)
     return history
+
+
+def _choose_and_send_log(
+    choose_source: Callable[[], LogSource], history: RequestHistory, at: LogPoint | None
+) -> Iterator[Any]:
+    source = choose_source()
+    yield NowReading(source.data_dir)
+    yield source, _file_version(source.data_dir)
+    yield from _send_log(source, history, at)
 
 
 def _send_log(source: LogSource, history: RequestHistory, at: LogPoint | None) -> Iterator[Any]:

@@ -10,7 +10,7 @@ from collections.abc import Callable, Generator, Iterator
 from functools import partial
 from pathlib import Path
 from traceback import format_exception
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from es.errors import LogDamaged
 from es.log.lmdb_log import has_log
@@ -35,6 +35,12 @@ class SubprocessKilled(ChildTerminated):
 
     def __reduce__(self) -> tuple[type[SubprocessKilled], tuple[Path, int]]:
         return type(self), (self.path, self.exit_code)  # a child passes on the error if its own child is killed
+
+
+class NowReading(NamedTuple):
+    """A child yields this to name the log that a later crash is blamed on. The parent's loop does not see it."""
+
+    path: Path
 
 
 class SubprocessIterator[Item]:
@@ -68,6 +74,9 @@ class SubprocessIterator[Item]:
             raise payload
         if kind == _END:
             raise StopIteration
+        if isinstance(payload, NowReading):
+            self._log_path = payload.path
+            return next(self)
         return payload  # type: ignore[no-any-return]
 
     def close(self) -> None:

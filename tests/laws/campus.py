@@ -105,11 +105,12 @@ class MemoryLog(LocalLog):
     """Reads the current campus, where `LocalLog` reads a file in a child process."""
 
     @contextmanager
-    def select(self, choose=None):
+    def select(self):
         yield LogSource(Path("memory"))
 
-    def _update(self, source):
-        return Campus.current.history
+    def _read(self, choose, check, at=None):
+        assert at is None, "the campus has only its current history"
+        return Campus.current.history, LogSource(Path("memory"))
 
     def query_state(self, read):
         state = Fold([Campus.current.driver.machine])
