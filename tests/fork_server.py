@@ -9,25 +9,27 @@ import atexit
 import gc
 import marshal
 import os
-import select
+import selectors
 import signal
 import socket
 import struct
 import subprocess
 import sys
-import threading
 import time
+import traceback
 from contextlib import suppress
-from functools import cache
+from functools import cache, partial
 from importlib import import_module
 from pathlib import Path
 from uuid import uuid4
 
+from nodes.process.parent_death import die_with_parent
 from tests import fork_client
+from tests.huge_pages import move_heap_to_huge_pages
 lazy from ops.cli import VERBS
 lazy from ops.cluster.forked_process import run_cli_in_forked_child
-lazy from ops.web.server import HERE, WebApp, compile_templates
 lazy from tests.links.network import enter
+lazy from tests.web.compiled_templates import preload_templates
 
 REPOSITORY = Path(__file__).parents[1]
 PRELOADED_MODULES = (
@@ -47,8 +49,11 @@ PRELOADED_MODULES = (
     "ops.web.process",
     "rich.cells",
     "structlog",
+    "tomllib._re",
 )
 """Modules that commands import only when they need them."""
+
+PAGE_COMMANDS = frozenset({"tour", "up", "web"})
 
 
 def server_address(checkout: Path = REPOSITORY) -> str:
@@ -84,71 +89,100 @@ def command_prefix(checkout: Path = REPOSITORY) -> list[str]:
 
 
 def serve(listener: socket.socket) -> None:
-    """Handle each connection in a child process, until standard input is closed."""
+    """Run a command for each connection, until standard input is closed."""
     gc.disable()
     for module in (*(verb.place.partition(":")[0] for verb in VERBS.values()), *PRELOADED_MODULES):
         import_module(module)
     gc.freeze()
     gc.enable()
+    move_heap_to_huge_pages()
+    ForkServer(listener).run()
 
-    signal.signal(signal.SIGCHLD, signal.SIG_IGN)  # the kernel reaps the children
-    while sys.stdin not in select.select([listener, sys.stdin], [], [])[0]:
+
+class ForkServer:
+    """Fork the command that each client requests, pass on the client's signals, and send it the exit status.
+
+    One loop serves all clients, because forking this large process takes as long as many commands do.
+    """
+
+    def __init__(self, listener: socket.socket) -> None:
+        self._connections_by_pid: dict[int, socket.socket] = {}
+        wakeups, self._wakeup_sender = socket.socketpair()
+        self._wakeup_sender.setblocking(False)
+        signal.set_wakeup_fd(self._wakeup_sender.fileno())
+        signal.signal(signal.SIGCHLD, lambda *_: None)
+        self._selector = selectors.DefaultSelector()
+        self._selector.register(sys.stdin, selectors.EVENT_READ, lambda _: sys.exit())
+        self._selector.register(listener, selectors.EVENT_READ, self._accept)
+        self._selector.register(wakeups, selectors.EVENT_READ, self._send_exit_statuses)
+
+    def run(self) -> None:
+        while True:
+            for key, _ in self._selector.select():
+                key.data(key.fileobj)
+
+    def _accept(self, listener: socket.socket) -> None:
         connection, _ = listener.accept()
-        with connection:
-            credentials = connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12)
-            client_pid, user_id, _ = struct.unpack("3i", credentials)
-            if user_id != os.geteuid():
-                continue
-            with suppress(OSError):  # the client may have been killed
-                if is_on_another_machine(client_pid):
-                    preload_templates()
-            if os.fork() == 0:
-                try:
-                    listener.close()
-                    enter_network_of(client_pid)
-                    supervise_command(connection)
-                finally:
-                    os._exit(0)
+        client_pid, user_id, _ = struct.unpack("3i", connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
+        if user_id == os.geteuid():
+            self._selector.register(connection, selectors.EVENT_READ, partial(self._start_command, client_pid))
+        else:
+            connection.close()
 
+    def _start_command(self, client_pid: int, connection: socket.socket) -> None:
+        request, streams, _, _ = socket.recv_fds(connection, fork_client.MESSAGE_BYTES_MAX, 3)
+        if not request:  # the client was killed
+            self._disconnect(connection)
+            return
+        arguments, environ, cwd = marshal.loads(request)
+        if not PAGE_COMMANDS.isdisjoint(arguments[:1]) and "--no-web" not in arguments:
+            preload_templates()
+            move_heap_to_huge_pages()
+        server_pid = os.getpid()
+        pid = os.fork()
+        if pid == 0:
+            try:
+                signal.set_wakeup_fd(-1)
+                signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+                die_with_parent(server_pid)
+                enter_network_of(client_pid)
+                run_command(arguments, environ, cwd, streams)
+            except OSError:
+                traceback.print_exc()
+            finally:
+                os._exit(1)
+        for descriptor in streams:
+            os.close(descriptor)
+        self._connections_by_pid[pid] = connection
+        self._selector.modify(connection, selectors.EVENT_READ, partial(self._forward_signal, pid))
 
-@cache
-def preload_templates() -> None:
-    """Compile the pages once. In a cluster of several machines, each web interface would do that as it starts."""
-    compile_templates([WebApp(name, HERE / name, routes=()) for name in ("rooms", "api")])
+    def _forward_signal(self, pid: int, connection: socket.socket) -> None:
+        try:
+            number = connection.recv(16)
+        except ConnectionResetError:  # the client was killed before it read the exit status
+            number = b""
+        if self._connections_by_pid.get(pid) is connection:
+            os.kill(pid, int(number or signal.SIGKILL))
+        if not number:
+            self._disconnect(connection)
 
+    def _send_exit_statuses(self, wakeups: socket.socket) -> None:
+        wakeups.recv(4096)
+        for pid in list(self._connections_by_pid):
+            ended_pid, status = os.waitpid(pid, os.WNOHANG)
+            if ended_pid:
+                with suppress(OSError):  # the client may have disconnected
+                    self._connections_by_pid.pop(pid).send(b"%d" % os.waitstatus_to_exitcode(status))
 
-def network_of(pid: int) -> Path:
-    return Path(f"/proc/{pid}/ns/net")
-
-
-def is_on_another_machine(pid: int) -> bool:
-    return not network_of(pid).samefile(network_of(os.getpid()))
+    def _disconnect(self, connection: socket.socket) -> None:
+        self._selector.unregister(connection)
+        connection.close()
 
 
 def enter_network_of(pid: int) -> None:
-    if is_on_another_machine(pid):
-        enter(network_of(pid))
-
-
-def supervise_command(connection: socket.socket) -> None:
-    """Run the requested command, pass on the client's signals, and send the exit status."""
-    signal.signal(signal.SIGCHLD, signal.SIG_DFL)
-    request, streams, _, _ = socket.recv_fds(connection, fork_client.MESSAGE_BYTES_MAX, 3)
-    pid = os.fork()
-    if pid == 0:
-        run_command(*marshal.loads(request), streams)
-    for descriptor in streams:
-        os.close(descriptor)
-
-    def forward_signals() -> None:
-        with suppress(OSError):
-            while number := connection.recv(16):
-                os.kill(pid, int(number))
-        with suppress(ProcessLookupError):  # the client also disconnects after the command has exited
-            os.kill(pid, signal.SIGKILL)
-
-    threading.Thread(target=forward_signals, daemon=True).start()
-    connection.send(b"%d" % os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
+    network = Path(f"/proc/{pid}/ns/net")
+    if not network.samefile("/proc/self/ns/net"):
+        enter(network)
 
 
 def run_command(arguments: list[str], environ: dict[str, str], cwd: str, streams: list[int]) -> None:

@@ -18,12 +18,10 @@ SHARE_A_CLUSTER = (
 processes."""
 
 SHARED = "shared cluster"
-API = "tests/api/"
-"""All files of this folder run on one cluster."""
 
 WAITING = (
     "tests/acceptance/",
-    API,
+    "tests/api/",
     "tests/links/",
     "tests/observability/",
     "tests/process/",
@@ -46,7 +44,7 @@ COMPUTING = (
 def group_of(nodeid: str) -> str:
     """Return the name of the group of tests that one worker runs in a row: usually the file."""
     file = nodeid.partition("::")[0]
-    return SHARED if file in SHARE_A_CLUSTER else API if file.startswith(API) else file
+    return SHARED if file in SHARE_A_CLUSTER else file
 
 
 class GroupScheduling(LoadFileScheduling):

@@ -8,7 +8,7 @@ import gc
 import os
 import signal
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import replace
@@ -22,6 +22,7 @@ import pytest
 import structlog
 
 from es.log.directory_lock import DirectoryLock
+from es.replication.replica import Replica
 from nodes.config.cluster import BOTH, ClusterConfig
 from nodes.config.cluster.model import TimingConfig
 from nodes.config.today import NOW_VARIABLE
@@ -35,6 +36,7 @@ from nodes.replication.datadir import create_data_directories
 from nodes.replication.status_client import fetch_status
 from nodes.rooms.faculty import process as faculty
 from nodes.rooms.server import process as server
+from nodes.transport import unread_data_limit
 from ops.cluster.listen_address import open_listeners
 from ops.cluster.status_polling import fetch_cluster_status, why_cluster_not_ready
 from ops.config.application_lookup import initial_principals
@@ -50,6 +52,7 @@ from ops.web.rooms import app as rooms_app
 from tests.inherited_logs import closing_logs_in_children
 from tests.process.running_cluster import wait_for
 from tests.waiting import WITHIN_S
+from tests.web.compiled_templates import preload_templates
 
 NOW: Final = "2026-08-24 10:00"
 
@@ -57,13 +60,13 @@ DEFAULT_SETTINGS: Final = {
     "TZ": "UTC",
     "AULARIO_WORKERS": "1",
     # The threads share one interpreter lock with the test, so a pause must never count as a failure.
-    "AULARIO_TIMING_BEACON_MS": "100",
+    "AULARIO_TIMING_BEACON_MS": "400",
     "AULARIO_TIMING_LEASE_MS": "60000",
     "AULARIO_TIMING_STALL_MS": "60000",
     "AULARIO_TIMING_SHRINK_MS": "60000",
     "AULARIO_TIMING_GRACE_MS": "120000",
-    "AULARIO_TIMING_HB_INTERVAL_MS": "250",
-    "AULARIO_TIMING_HB_LIVENESS": "240",
+    "AULARIO_TIMING_HB_INTERVAL_MS": "1000",
+    "AULARIO_TIMING_HB_LIVENESS": "60",
     "AULARIO_TIMING_ACK_TIMEOUT_MS": "60000",
     "AULARIO_TIMING_ANSWER_MS": "60000",
 }
@@ -72,9 +75,10 @@ DEFAULT_SETTINGS: Final = {
 class InProcessCluster:
     """Has the methods of `RunningCluster` that only look at a cluster, and a clock."""
 
-    def __init__(self, directory: Path, config: ClusterConfig) -> None:
+    def __init__(self, directory: Path, config: ClusterConfig, replicas: Sequence[Replica] = ()) -> None:
         self.directory = directory
         self.config = config
+        self.replicas = replicas
         self.ready: dict[str, Any] = {}
 
     def set_time(self, now: str) -> None:
@@ -101,6 +105,7 @@ def in_process_cluster(
     """
     settings = {**DEFAULT_SETTINGS, NOW_VARIABLE: NOW, **(settings or {})}
     settings.setdefault("AULARIO_TERM", term_name_for_date(datetime.fromisoformat(settings[NOW_VARIABLE])))
+    preload_templates()
     with ExitStack() as stack:
         stack.enter_context(_environment(settings))
         config = prepare_cluster(
@@ -119,6 +124,8 @@ def in_process_cluster(
         set_display_zone(config.time_zone)
 
         stack.enter_context(closing_logs_in_children())
+        stack.enter_context(_rare_traffic_checks())
+        replicas = stack.enter_context(_started_replicas())
         stack.enter_context(_node(witness, partial(witness.run, config)))
         for name in (item.name for item in config.servers):
             stack.enter_context(
@@ -129,7 +136,7 @@ def in_process_cluster(
         stack.enter_context(_patient_pages())
         interface = local_web_interface(config)
         stack.enter_context(web_server(directory, config, interface))
-        cluster = InProcessCluster(directory, config)
+        cluster = InProcessCluster(directory, config, replicas)
         wait_for(lambda: why_cluster_not_ready(cluster.status()) is None, "a ready cluster")
         cluster.ready = cluster.status()
         # Until it has read both logs, the web server shows pages without waiting for the latest write.
@@ -214,6 +221,28 @@ def _node(module: Any, run: Callable[[], None]) -> Iterator[None]:
         with _thread(run, started):
             patch.undo()
             yield
+
+
+@contextmanager
+def _rare_traffic_checks() -> Iterator[None]:
+    """Each node inspects all the sockets of its process, and here they are those of the whole cluster."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(unread_data_limit, "GROWTH_CHECK_S", 10.0)
+        yield
+
+
+@contextmanager
+def _started_replicas() -> Iterator[list[Replica]]:
+    replicas: list[Replica] = []
+    build_frontend = server._build_frontend
+
+    def record_and_build(*arguments: Any) -> Any:
+        replicas.append(arguments[-1].replica)
+        return build_frontend(*arguments)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(server, "_build_frontend", record_and_build)
+        yield replicas
 
 
 @contextmanager

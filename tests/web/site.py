@@ -53,7 +53,8 @@ def chromium_path() -> str:
 def chromium(*options: str) -> Iterator[Browser]:
     """Launch Chromium. Nothing else in this process can run an event loop until it closes."""
     with sync_playwright() as playwright:
-        browser = playwright.chromium.launch(executable_path=chromium_path(), args=options)
+        # Emulating a GPU takes more time than drawing without one.
+        browser = playwright.chromium.launch(executable_path=chromium_path(), args=("--disable-gpu", *options))
         yield browser
         browser.close()
 

@@ -3,7 +3,7 @@
 from collections import Counter
 from dataclasses import fields, is_dataclass
 from datetime import date
-from functools import wraps
+from functools import cache, wraps
 from importlib import import_module
 from pkgutil import walk_packages
 
@@ -65,11 +65,27 @@ def _namespaces():
     return dict.fromkeys([*modules, *classes])
 
 
-def _is_mutable(value):
-    if isinstance(value, IMMUTABLE_TYPES):
-        return False
-    if isinstance(value, tuple | frozenset):
-        return any(map(_is_mutable, value))
-    if is_dataclass(value) and value.__dataclass_params__.frozen:
-        return any(_is_mutable(getattr(value, field.name)) for field in fields(value))
-    return True
+def _is_mutable(values):
+    """Return whether any of these values can change, or has a part that can."""
+    for value in values:
+        parts_of = _parts_getter(type(value))
+        if parts_of is not _no_parts and (parts_of is None or _is_mutable(parts_of(value))):
+            return True
+    return False
+
+
+@cache
+def _parts_getter(cls):
+    """Return a function that lists the parts of an instance, or None if the class is mutable."""
+    if issubclass(cls, IMMUTABLE_TYPES):
+        return _no_parts
+    if issubclass(cls, tuple | frozenset):
+        return iter
+    if is_dataclass(cls) and cls.__dataclass_params__.frozen:
+        names = [field.name for field in fields(cls)]
+        return lambda value: [getattr(value, name) for name in names]
+    return None
+
+
+def _no_parts(_value):
+    return ()
