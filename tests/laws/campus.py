@@ -31,6 +31,7 @@ from ops.config.catalog_file import create_configured_machine
 from ops.config.time_zone import configured_zone, set_display_zone
 from ops.log.local_log import LocalLog, empty_history
 from ops.log.log_source import LogSource
+from ops.log.reader import limit_batches
 from projections.rooms.commands import UNAVAILABLE
 from tests.laws.memory_server import MemoryConnection
 from tests.unit.rooms.driver import Driver, fold
@@ -109,8 +110,12 @@ class MemoryLog(LocalLog):
         yield LogSource(Path("memory"))
 
     def _read(self, choose, check, at=None):
-        assert at is None, "the campus has only its current history"
-        return Campus.current.history, LogSource(Path("memory"))
+        history = Campus.current.history
+        if at is not None:
+            history = empty_history()
+            for batch in limit_batches(Campus.current.driver.batches, 1, at.seq):
+                history.apply(batch)
+        return history, LogSource(Path("memory"))
 
     def query_state(self, read):
         state = Fold([Campus.current.driver.machine])

@@ -38,7 +38,9 @@ def test_refusal_is_shown_with_its_age_until_the_next_success(office):
     )
     assert "Art" not in (DATA / "import-status.json").read_text()
     for options in (("-o", "json"), ("-o", "csv"), ("--free",), ("--at", office.campus.history.seq)):
-        assert "Refused" not in "".join(run_command("today", *options)[1:])
+        outcome = run_command("today", *options)
+        assert outcome.status == 0, outcome
+        assert "Refused" not in outcome.stdout + outcome.stderr
     send(rows(58), *LIMIT)
     assert lines().endswith(": Imported today at 5:00.")
     assert "Refused" not in lines()
