@@ -2,6 +2,7 @@
 
 import csv
 from collections.abc import Iterable, Mapping, Sequence
+from functools import lru_cache
 from io import StringIO
 from pathlib import Path
 
@@ -10,7 +11,7 @@ from nodes.rooms.configured_machine import create_machine
 from projections.rooms.domain.catalog import Catalog, Room, default_catalog
 lazy from ops.lists.files.diagnostics import InvalidImportFile
 lazy from ops.lists.files.tables import stored_file_encoding
-lazy from ops.lists.rooms import read_rooms
+lazy from ops.lists.rooms import RoomImport, read_rooms
 lazy from ops.lists.tables.columns import FACULTY, KEPT_FOR, Column
 lazy from projections.rooms.machine import RoomsMachine
 
@@ -87,9 +88,7 @@ def load_catalog(path: Path | None, faculties: Mapping[int, str] | None = None) 
 
 def _read_catalog(path: Path, faculties: Mapping[int, str] | None) -> tuple[Catalog, Sequence[Column]]:
     try:
-        data = path.read_bytes()
-        # An upgrade must not rename the rooms of an unchanged file, and `format_catalog_csv` does not escape names.
-        rooms = read_rooms(data, encoding=stored_file_encoding(data), faculties=faculties, verbatim=True)
+        rooms = _parse_catalog(path.read_bytes(), None if faculties is None else frozendict(faculties))
     except OSError as error:
         raise ConfigError("catalog", f"{path}: {error}") from error
     except InvalidImportFile as invalid:
@@ -97,6 +96,12 @@ def _read_catalog(path: Path, faculties: Mapping[int, str] | None) -> tuple[Cata
     if rooms.catalog is None:
         raise ConfigError("catalog", f"{path}: {'; '.join(map(str, rooms.problems))}")
     return rooms.catalog, rooms.columns
+
+
+@lru_cache(maxsize=2)  # every preview starts from an empty state machine with this catalog
+def _parse_catalog(data: bytes, faculties: frozendict[int, str] | None) -> RoomImport:
+    # An upgrade must not rename the rooms of an unchanged file, and `format_catalog_csv` does not escape names.
+    return read_rooms(data, encoding=stored_file_encoding(data), faculties=faculties, verbatim=True)
 
 
 def format_catalog_csv(rooms: Iterable[Room]) -> str:
