@@ -58,18 +58,19 @@ PAGE_COMMANDS = frozenset({"tour", "up", "web"})
 
 def server_address(checkout: Path = REPOSITORY) -> str:
     """Start a checkout's server on first use, and return its address. It stops when this process exits."""
-    return _start_server(checkout)
+    return start_server(__name__, checkout)
 
 
 @cache
-def _start_server(checkout: Path) -> str:
+def start_server(module: str, checkout: Path) -> str:
+    """Run `module` with the descriptor of a listening socket, and return that socket's address."""
     python = sys.executable if checkout == REPOSITORY else checkout / ".venv/bin/python"
     address = f"/tmp/aulario-tests-{uuid4()}"  # an abstract address could not be reached from other network namespaces
     with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as listener:
         listener.bind(address)
         listener.listen()
         server = subprocess.Popen(
-            [python, "-m", __name__, str(listener.fileno())],
+            [python, "-m", module, str(listener.fileno())],
             cwd=checkout,
             env={name: value for name, value in os.environ.items() if not name.startswith("AULARIO_")},
             stdin=subprocess.PIPE,
@@ -123,7 +124,7 @@ class ForkServer:
 
     def _accept(self, listener: socket.socket) -> None:
         connection, _ = listener.accept()
-        client_pid, user_id, _ = struct.unpack("3i", connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
+        client_pid, user_id = read_peer_ids(connection)
         if user_id == os.geteuid():
             self._selector.register(connection, selectors.EVENT_READ, partial(self._start_command, client_pid))
         else:
@@ -136,8 +137,7 @@ class ForkServer:
             return
         arguments, environ, cwd = marshal.loads(request)
         if not PAGE_COMMANDS.isdisjoint(arguments[:1]) and "--no-web" not in arguments:
-            preload_templates()
-            move_heap_to_huge_pages()
+            _prepare_for_pages()
         server_pid = os.getpid()
         pid = os.fork()
         if pid == 0:
@@ -179,20 +179,35 @@ class ForkServer:
         connection.close()
 
 
+@cache
+def _prepare_for_pages() -> None:
+    preload_templates()
+    move_heap_to_huge_pages()
+
+
+def read_peer_ids(connection: socket.socket) -> tuple[int, int]:
+    """Return the client's process id and user id."""
+    return struct.unpack("3i", connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))[:2]
+
+
 def enter_network_of(pid: int) -> None:
     network = Path(f"/proc/{pid}/ns/net")
     if not network.samefile("/proc/self/ns/net"):
         enter(network)
 
 
-def run_command(arguments: list[str], environ: dict[str, str], cwd: str, streams: list[int]) -> None:
-    os.setpgid(0, 0)
+def adopt_environment(environ: dict[str, str], cwd: str, streams: list[int]) -> None:
     for number, descriptor in enumerate(streams):
         os.dup2(descriptor, number)
     os.chdir(cwd)
     os.environ.clear()
     os.environ.update(environ)
     time.tzset()
+
+
+def run_command(arguments: list[str], environ: dict[str, str], cwd: str, streams: list[int]) -> None:
+    os.setpgid(0, 0)
+    adopt_environment(environ, cwd, streams)
     run_cli_in_forked_child([sys.executable, "-m", "ops.cli", *arguments], arguments, environ)
 
 

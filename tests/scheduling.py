@@ -1,5 +1,6 @@
 """The order of test files, and which of them run together on one worker."""
 
+from collections import Counter
 from collections.abc import Iterable
 from itertools import groupby
 
@@ -40,6 +41,9 @@ COMPUTING = (
 )
 """Folders with long files, the longest first."""
 
+SHORT_IF_FEW_TESTS = ("tests/api/", "tests/web/")
+FEW_TESTS = 3
+
 
 def group_of(nodeid: str) -> str:
     """Return the name of the group of tests that one worker runs in a row: usually the file."""
@@ -59,9 +63,10 @@ def interleave(items: list[pytest.Item]) -> None:
 
     Short files come last, so that the workers finish together. The random order within a file is kept.
     """
-    groups = list(dict.fromkeys(group_of(item.nodeid) for item in items))
-    waiting = [SHARED] * (SHARED in groups) + [group for group in groups if group.startswith(WAITING)]
-    computing = [group for folder in COMPUTING for group in groups if group.startswith(folder)]
+    groups = Counter(group_of(item.nodeid) for item in items)
+    long = [group for group, size in groups.items() if size > FEW_TESTS or not group.startswith(SHORT_IF_FEW_TESTS)]
+    waiting = [SHARED] * (SHARED in groups) + [group for group in long if group.startswith(WAITING)]
+    computing = [group for folder in COMPUTING for group in long if group.startswith(folder)]
     positions = dict([*_spread(waiting), *_spread(computing)])
     rank = {group: (positions.get(group, 1.0), index) for index, group in enumerate(groups)}
     items.sort(key=lambda item: rank[group_of(item.nodeid)])

@@ -22,6 +22,7 @@ import pytest
 import structlog
 
 from es.log.directory_lock import DirectoryLock
+from es.replication import digests
 from es.replication.replica import Replica
 from nodes.config.cluster import BOTH, ClusterConfig
 from nodes.config.cluster.model import TimingConfig
@@ -124,7 +125,7 @@ def in_process_cluster(
         set_display_zone(config.time_zone)
 
         stack.enter_context(closing_logs_in_children())
-        stack.enter_context(_rare_traffic_checks())
+        stack.enter_context(_rare_inspections())
         replicas = stack.enter_context(_started_replicas())
         stack.enter_context(_node(witness, partial(witness.run, config)))
         for name in (item.name for item in config.servers):
@@ -224,10 +225,11 @@ def _node(module: Any, run: Callable[[], None]) -> Iterator[None]:
 
 
 @contextmanager
-def _rare_traffic_checks() -> Iterator[None]:
-    """Each node inspects all the sockets of its process, and here they are those of the whole cluster."""
+def _rare_inspections() -> Iterator[None]:
+    """A node checks all the sockets of its process, and forks it for a digest. Here that process is very large."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(unread_data_limit, "GROWTH_CHECK_S", 10.0)
+        patch.setattr(digests, "SMALL_LOG_INTERVAL_US", digests.INTERVAL_US)
         yield
 
 

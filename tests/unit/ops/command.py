@@ -1,4 +1,4 @@
-"""Run the real command in its own process."""
+"""Run the real command in another process."""
 
 import json
 import os
@@ -10,8 +10,8 @@ from pathlib import Path
 from tempfile import NamedTemporaryFile
 from typing import Any
 
+from tests.command_loop import choose_server
 from tests.fork_client import ForkedCommand
-from tests.fork_server import server_address
 from tests.pseudo_terminal import pseudo_terminal
 from tests.waiting import WITHIN_S
 
@@ -35,7 +35,7 @@ def aulario(
     variables = {**_inherited_variables(), "NO_COLOR": "1", "PYTHONPATH": str(REPOSITORY), **(environ or {})}
     if not started_with and not any(name.startswith(STARTUP_VARIABLES) for name in environ or {}):
         with NamedTemporaryFile() as stdout, NamedTemporaryFile() as stderr:
-            status = _run_forked(words, variables, cwd, stdout.fileno(), stderr.fileno(), within_s)
+            status = _run_in_server(words, variables, cwd, stdout.fileno(), stderr.fileno(), within_s)
             output = [Path(file.name).read_text() for file in (stdout, stderr)]
         return subprocess.CompletedProcess(words, status, *output)
     return subprocess.run(
@@ -52,7 +52,7 @@ def aulario(
 def aulario_in_terminal(*arguments: object, cwd: Path = REPOSITORY, exit_status: int = 0) -> list[str]:
     """Run the command in a terminal of 100 columns, and return the lines of its stdout and stderr."""
     with pseudo_terminal(100) as (descriptor, lines):
-        status = _run_forked([*map(str, arguments)], _inherited_variables(), cwd, descriptor, descriptor, WITHIN_S)
+        status = _run_in_server([*map(str, arguments)], _inherited_variables(), cwd, descriptor, descriptor, WITHIN_S)
     assert status == exit_status, lines
     return lines
 
@@ -63,15 +63,16 @@ def _inherited_variables() -> dict[str, str]:
     }
 
 
-def _run_forked(words: list[str], environ: dict[str, str], cwd: Path, stdout: int, stderr: int, within_s: float) -> int:
-    with open(os.devnull, "rb") as stdin:
+def _run_in_server(
+    words: list[str], environ: dict[str, str], cwd: Path, stdout: int, stderr: int, within_s: float
+) -> int:
+    with choose_server(words) as address, open(os.devnull, "rb") as stdin:
         streams = stdin.fileno(), stdout, stderr
-        command = ForkedCommand(server_address(), words, environ, os.path.abspath(cwd), streams)
-    with closing(command):
-        try:
-            status: int = command.wait(within_s)
-        except TimeoutError:
-            raise subprocess.TimeoutExpired(words, within_s) from None
+        with closing(ForkedCommand(address, words, environ, os.path.abspath(cwd), streams)) as command:
+            try:
+                status: int = command.wait(within_s)
+            except TimeoutError:
+                raise subprocess.TimeoutExpired(words, within_s) from None
     return status
 
 
