@@ -1,18 +1,22 @@
 """The order of test files and their distribution among workers."""
 
+from itertools import groupby
 from types import SimpleNamespace
 from unittest.mock import Mock
 
 from tests.conftest import pytest_xdist_make_scheduler
-from tests.scheduling import SHARE_A_CLUSTER, interleave, move_summaries_last
+from tests.scheduling import FEW_TESTS, SHARE_A_CLUSTER, interleave, move_summaries_last
 
 
 def test_waiting_and_computing_files_alternate_and_short_ones_come_last() -> None:
     first, second, *_ = SHARE_A_CLUSTER
     short, waiting, web, simulation = "tests/unit/a.py", "tests/links/a.py", "tests/web/a.py", "tests/simulation/a.py"
-    items = [SimpleNamespace(nodeid=f"{file}::test") for file in (short, first, waiting, simulation, second, web)]
+    short_web = "tests/web/b.py"
+    files = short, first, waiting, short_web, simulation, second, *[web] * (FEW_TESTS + 1)
+    items = [SimpleNamespace(nodeid=f"{file}::test") for file in files]
     interleave(items)
-    assert [item.nodeid.removesuffix("::test") for item in items] == [first, second, web, waiting, simulation, short]
+    order = [nodeid.removesuffix("::test") for nodeid, _ in groupby(item.nodeid for item in items)]
+    assert order == [first, second, web, waiting, simulation, short, short_web]
 
 
 def test_summary_runs_after_the_other_tests_of_its_own_file() -> None:
