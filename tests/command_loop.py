@@ -1,18 +1,20 @@
 """A process that runs the commands about rooms one after another, for the tests of the pages and the API.
 
 Those tests use them mostly to prepare and inspect what a page or the API shows. A forked command spends most of its
-time copying memory and filling caches, which this process does only once. It speaks the protocol of `fork_client.py`,
-but takes no signals.
+time copying memory and filling caches. This process does so once, and also reads the log without forking a child. It
+speaks the protocol of `fork_client.py`, but takes no signals.
 """
 
 import marshal
 import os
+import pickle
 import select
 import socket
 import sys
 import traceback
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
+from pathlib import Path
 from threading import Lock
 
 from tests.fork_client import MESSAGE_BYTES_MAX
@@ -20,6 +22,8 @@ from tests.fork_server import REPOSITORY, adopt_environment, read_peer_ids, serv
 lazy from nodes.rooms.clients import sender
 lazy from ops import cli
 lazy from ops.config.time_zone import set_display_zone, set_logged_zone
+lazy from ops.log import local_log, logged_zone
+lazy from ops.log.subprocess_reader import NowReading
 
 TEST_FOLDERS = ("tests/api/", "tests/web/")
 
@@ -45,12 +49,21 @@ def _may_run_in_loop(arguments: list[str]) -> bool:
 
 def serve(listener: socket.socket) -> None:
     """Run a command for each connection, until standard input is closed."""
+    local_log.iterate_in_child_process = _iterate_here
+    local_log.call_in_child_process = logged_zone.call_in_child_process = lambda _path, read: read()
     parent = os.dup(0)
     while parent not in select.select([parent, listener], [], [])[0]:
         connection, _ = listener.accept()
         with connection:
             if read_peer_ids(connection)[1] == os.geteuid():
                 _answer(connection)
+
+
+def _iterate_here(_path: Path, read: Callable[[], Iterator[object]]) -> Iterator[object]:
+    """Yield copies of the items, as they would arrive from a child."""
+    for item in read():
+        if not isinstance(item, NowReading):
+            yield pickle.loads(pickle.dumps(item))
 
 
 def _answer(connection: socket.socket) -> None:
