@@ -15,7 +15,7 @@ from nodes.rooms.clients.sender import Sender
 from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.messages import CloseRequest
 from tests.api.front_ends import ADMIN, FRONT_ENDS, Commands, HttpApi, Pages, Python, RemotePython
-from tests.api.writing import Writer, open_term
+from tests.api.writing import EVERY_PRINCIPAL, Writer, open_term
 
 WHEN, MONDAY, TUESDAY = "MO 08:00-10:00", "2026-09-07", "2026-09-08"
 MONDAYS = MONDAY, "2026-09-14"
@@ -227,11 +227,16 @@ def open_front_end(api, tmp_path_factory):
         yield cache(lambda front_end, role: front_end(api, role, tmp_path_factory.mktemp("user"), resources))
 
 
-def run(front_end, row, directory):
+@pytest.fixture(scope="module")
+def writer_token(api):
+    return api.token(*EVERY_PRINCIPAL)
+
+
+def run(front_end, row, directory, writer_token):
     """Make a row's calls in a new term. Return their outcomes, and the type and body of each event about a booking."""
     api, term = front_end.api, f"t-{uuid4().hex[:8]}"
     open_term(api, term)
-    writer = Writer(api, term)
+    writer = Writer(api, term, writer_token)
     writer.request("a", seats=20)
     seq = writer.last_seq()
     try:
@@ -251,12 +256,12 @@ def without_varying_fields(value):
 
 
 @pytest.mark.parametrize("name", ROWS)
-def test_front_ends_agree(open_front_end, tmp_path_factory, name):
+def test_front_ends_agree(open_front_end, writer_token, tmp_path_factory, name):
     row, bodies = ROWS[name], {}
     for front_end in FRONT_ENDS:
         if front_end in row.without:
             continue
-        outcomes, events = run(open_front_end(front_end, row.role), row, tmp_path_factory.mktemp("user"))
+        outcomes, events = run(open_front_end(front_end, row.role), row, tmp_path_factory.mktemp("user"), writer_token)
         assert outcomes == row.differences.get(front_end, row.outcomes), front_end
         assert tuple(kind for kind, _ in events) == row.events, front_end
         if front_end not in row.other_events:

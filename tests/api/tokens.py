@@ -1,7 +1,11 @@
 """Manage a cluster's tokens as `aulario web token` does, but in the test process."""
 
+from nodes.rooms.clients.account import invoking_user_name
+from ops.cluster.grants.log import GrantLog
 from ops.cluster.grants.model import hash_secret
-from ops.commands.cluster.grants import open_grant_log
+from ops.commands.log.queries import warn_if_outdated
+from ops.config.web_address import local_web_interface
+from ops.log.local_log import LocalLog
 from ops.web.api.tokens import create_token
 from ops.web.authentication import UserSessions
 from projections.rooms.directory.grants import TOKEN
@@ -10,6 +14,7 @@ from projections.rooms.directory.grants import TOKEN
 class Tokens:
     def __init__(self, config, directory):
         self._config, self._directory = config, directory
+        self._log = LocalLog(lambda: config)  # kept, so that each call reads only the new events
 
     def create(self, name, principals):
         return create_token(self._sessions(), name, principals).secret
@@ -27,4 +32,6 @@ class Tokens:
         self._sessions().grants.revoke([token])
 
     def _sessions(self):
-        return UserSessions(self._config, self._directory, open_grant_log(self._config))
+        history, _ = self._log.longest(warn_if_outdated)
+        grants = GrantLog(self._config, history.directory, local_web_interface(self._config).name, invoking_user_name())
+        return UserSessions(self._config, self._directory, grants)

@@ -16,8 +16,8 @@ RELEASE = "?release_missing=true"
 
 
 class Writer:
-    def __init__(self, api, term):
-        self.api, self.term, self.token = api, term, api.token(*EVERY_PRINCIPAL)
+    def __init__(self, api, term, token=None):
+        self.api, self.term, self.token = api, term, token or api.token(*EVERY_PRINCIPAL)
 
     def call(self, method, path, body=None, *, status=200, token=None):
         reply = self.api.call(method, path, body, token=token or self.token)
