@@ -35,7 +35,7 @@ class Uploads[Upload]:
 
     def store(self, upload: Upload, memory_bytes: int = 0) -> str:
         """Store an upload and return its key. Small entries may omit `memory_bytes`."""
-        key = secrets.token_urlsafe(12)
+        key = secrets.token_hex(12)
         self._uploads[key] = upload
         self._bytes_by_key[key] = memory_bytes
         while len(self._uploads) > 1 and self._is_over_limit():
