@@ -19,7 +19,7 @@ from threading import Lock
 
 from tests.fork_client import MESSAGE_BYTES_MAX
 from tests.fork_server import REPOSITORY, adopt_environment, read_peer_ids, server_address, start_server
-lazy from nodes.rooms.clients import sender
+from tests.sender_pools import close_sender_pools
 lazy from ops import cli
 lazy from ops.config.time_zone import set_display_zone, set_logged_zone
 lazy from ops.log import local_log, logged_zone
@@ -95,10 +95,7 @@ def _forget_command() -> None:
     sys.stdout, sys.stderr = sys.__stdout__, sys.__stderr__
     set_logged_zone(None)
     set_display_zone(None)
-    for pool in list(sender._pools.values()):
-        for client in pool.clients.values():
-            client.close()
-    sender._pools.clear()
+    close_sender_pools()
 
 
 if __name__ == "__main__":

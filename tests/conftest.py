@@ -14,6 +14,7 @@ from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
 from tests.scheduling import GroupScheduling, interleave, move_summaries_last
+from tests.sender_pools import close_sender_pools
 
 pytest_plugins = [
     "tests.timeouts",
@@ -69,10 +70,7 @@ def close_kept_connections() -> Generator[None]:
     They would keep connecting to their cluster's ports, and a later cluster on those ports would count the refusals.
     """
     yield
-    if module := sys.modules.get("nodes.rooms.clients.sender"):
-        for pool in list(module._pools.values()):
-            for client in list(pool.clients.values()):
-                client.close()
+    close_sender_pools()
 
 
 def pytest_sessionstart() -> None:
