@@ -33,6 +33,8 @@ def test_open_preview_says_that_a_restart_ended_it(site, visit):
         page.set_input_files("#archivo", {"name": "art.csv", "mimeType": "text/csv", "buffer": content})
         page.click("main button.main")
         expect(page.locator("#counts")).to_be_visible()
+        # The content appears before the scripts have loaded, and a page without them cannot reconnect.
+        expect(page.locator("#live")).to_have_text(re.compile("Live|En vivo"))
     site.cluster.kill(site.cluster.wait_alive(site.url)["pid"])
     site.restart_web_server()
     for notice, page in pages.items():
