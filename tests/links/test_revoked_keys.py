@@ -39,17 +39,17 @@ def create_key_on_laptop(machines, owner, allowed_on):
     return load_secret(home / "laptop/keys", principal(owner)).public.fingerprint
 
 
-def set_dates(machines, owner, year):
-    command = f"aulario term dates {year}-1 {year}-02-06 {year}-02-28 --as {owner} --dir laptop"
+def set_rules(machines, owner, year):
+    command = f"aulario term rules {year}-1 --open-to faculties --as {owner} --dir laptop"
     return machines.attempt("witness", command)
 
 
 def assert_key_works(machines, owner, year):
-    wait_for(lambda: set_dates(machines, owner, year).returncode == 0, f"a change by {owner}")
+    wait_for(lambda: set_rules(machines, owner, year).returncode == 0, f"a change by {owner}")
 
 
 def assert_key_is_revoked(machines, owner):
-    result = set_dates(machines, owner, 2050)
+    result = set_rules(machines, owner, 2050)
     assert result.returncode != 0 and f"aulario keys rotate {owner}" in result.stdout, result
 
 

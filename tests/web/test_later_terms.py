@@ -1,7 +1,6 @@
 """A room's changed seats, features and reservations go to later terms, and to the time between terms."""
 
 import shlex
-import shutil
 
 import pytest
 
@@ -73,7 +72,7 @@ def edit_form(site, room, day, language="en"):
 
 def test_only_the_changed_values_are_copied(site, check_look):
     open_year(site)
-    term_open(site, "Spring", room_list(Ash="40,piano,", Elm="35,,"))
+    term_open(site, "Spring", room_list(Ash="40,piano,", Elm="35,,"), "--this-term")
     page = upload(site, "Fall", room_list(Ash="20,projector,1", Fir=None, Yew="15,,"), language="es")
     assert page.texts("#later-terms li > b") == ["Spring", "Entre periodos"]
     assert "Chemistry A" in page.find("#later-terms li", "Spring").text()
@@ -160,21 +159,15 @@ def test_a_preview_is_shown_again_if_the_term_has_got_another_list(site):
     assert seats(site) == {"Fall": 20, "Spring": 20}
 
 
-def test_the_command_copies_changes_only_with_its_option(site, tmp_path):
+def test_the_command_copies_changes_unless_it_is_limited_to_one_term(site):
     open_year(site)
-    code, errors = term_open(site, "Fall", room_list(Elm="30,,"), "--all-terms")
-    assert (code, f"stay as they are in Spring, {YEAR}; --later-terms" in errors) == (0, True)
+    assert term_open(site, "Fall", room_list(Elm="30,,"), "--this-term")[0] == 0
     assert seats(site) == {"Fall": 30, "Spring": 40, YEAR: 40}
 
     renamed = room_list(Fir=None, Curie="12,,")
-    code, errors = term_open(site, "Fall", renamed, "--later-terms", "--all-terms", "--renamed", "Fir=Curie")
+    code, errors = term_open(site, "Fall", renamed, "--all-terms", "--renamed", "Fir=Curie")
     assert (code, "Also change in term Spring: Curie: seats 10 → 12" in errors) == (0, True)
     assert seats(site, "Curie") == {"Fall": 12, "Spring": 12, YEAR: 12}
-
-    laptop = tmp_path / "laptop"
-    shutil.copytree(site.cluster.directory, laptop, ignore=shutil.ignore_patterns("server-[ab]", "witness"))
-    code, errors = term_open(site, "Fall", room_list(), "--later-terms", directory=laptop)
-    assert (code, "--later-terms needs an up-to-date log" in errors) == (1, True)
 
 
 def test_a_year_that_is_opened_later_has_the_newest_values(site):
@@ -182,7 +175,7 @@ def test_a_year_that_is_opened_later_has_the_newest_values(site):
     term_open(site, "Fall", room_list(Oak="50,,"))
     term_open(site, "Next", room_list(Oak="50,,", Fir="12,,"))
     open_year(site)
-    assert [seats(site, room)[YEAR] for room in ("Elm", "Oak", "Fir")] == [20, 50, 12]
+    assert [seats(site, room)[YEAR] for room in ("Elm", "Oak", "Fir")] == [20, 50, 10]  # Fir grows only after the year
     term_open(site, YEAR, room_list(Elm="25,,", Oak="50,,", Fir="12,,"))
     open_year(site, "2028-01-11")
     assert [seats(site, room)[NEXT_YEAR] for room in ("Elm", "Oak", "Fir")] == [25, 50, 12]
@@ -270,7 +263,7 @@ def test_an_edit_keeps_what_was_typed_and_what_others_saved(site):
     page.click("Back")
     assert page.value("#puestos") == "20"
     page.submit()
-    term_open(site, "Fall", room_list(Oak="50,,"))
+    term_open(site, "Fall", room_list(Oak="50,,"), "--this-term")
     page.reload()
     page.submit()
     assert (seats(site), seats(site, "Oak")) == ({"Fall": 20, "Spring": 20}, {"Fall": 50, "Spring": 40})

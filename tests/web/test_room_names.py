@@ -188,7 +188,7 @@ def test_new_rooms_are_added_to_the_year(site, registrar):
     year = registrar.open_year(["Hazel"])
     fall = registrar.open(["Hazel", "By dates"], FALL)
     registrar.send_rooms(fall, ["Hazel", "By command"])
-    registrar.upload(fall, ["Hazel", "By page"]).submit()
+    registrar.upload(fall, ["Hazel", "By dates", "By command", "By page"]).submit()
     spring = registrar.open(["P1", "P2", "P1+P2"])
     page = site.browse(f"/periodos/fechas?periodo={spring}")
     page.fill("#desde", SPRING[0])
@@ -205,15 +205,16 @@ def test_configured_dates_count_for_a_new_term(site, registrar):
         change.plan(all_terms=False)
 
 
-def test_a_machine_without_a_log_says_that_it_cannot_check(site, registrar, tmp_path):
+def test_a_machine_without_a_log_refuses_new_rooms_and_dates(site, registrar, tmp_path):
     registrar.open(["Alder"], FALL)
     short = registrar.open(["ALDER"])
     laptop = tmp_path / "laptop"
     shutil.copytree(site.cluster.directory, laptop, ignore=shutil.ignore_patterns("server-[ab]", "witness"))
-    refused = aulario("term", "open", short, "--rooms", tmp_path / "rooms.csv", "--all-terms", "--yes", "--dir", laptop)
-    assert (refused.returncode, "on a server" in " ".join(refused.stderr.split())) == (1, True)
-    unchecked = aulario("term", "dates", short, *OCTOBER, "--dir", laptop)
-    assert (unchecked.returncode, "neither compared" in " ".join(unchecked.stderr.split())) == (0, True)
+    seq = registrar.history().seq
+    for words in (("open", short, "--rooms", tmp_path / "rooms.csv", "--yes"), ("dates", short, *OCTOBER)):
+        refused = aulario("term", *words, "--dir", laptop)
+        assert (refused.returncode, "on a server" in " ".join(refused.stderr.split())) == (3, True)
+    assert registrar.history().seq == seq
 
 
 def test_a_year_is_not_opened_over_two_names(site, registrar):

@@ -1,7 +1,7 @@
 """Copy the changes in a term's room list to the later terms and to the years."""
 
 from collections.abc import Sequence
-from datetime import date
+from datetime import date, timedelta
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.configured_machine import configured_calendars
@@ -10,10 +10,10 @@ from ops.services.errors import InvalidInput
 from ops.services.terms.opening import TermRoomList, find_source_term
 from ops.services.terms.room_changes import RoomRevision, apply_room_changes, find_room_changes
 from ops.services.terms.term_dates import find_term_calendar
-from projections.rooms.domain.catalog import CatalogInvalid
+from projections.rooms.domain.catalog import Catalog, CatalogInvalid
 from projections.rooms.domain.limits import LABELS_MAX
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.term_order import upcoming_terms
+from projections.rooms.queries.term_order import dated_terms, upcoming_terms
 from projections.rooms.queries.years import open_years
 
 
@@ -43,28 +43,49 @@ def plan_later_terms(
         return list(renames)
     changes = find_room_changes(history.terms[compared_term].catalog, rooms.catalog, rooms.renamed)
     steps = {step.term: step for step in renames}
-    for name in _later_terms(history, config, rooms.term, today, since):
+    own_calendar = find_term_calendar(history, rooms.term, configured_calendars(config))
+    first_day = since or (own_calendar.first if own_calendar else date.max)
+    for name in _later_terms(history, config, rooms.term, today, first_day):
         old_list = steps.get(name, TermRoomList(name, history.terms[name].catalog))
-        new_list = _with_changes(old_list, changes)
+        term_changes = changes
+        if earlier := _rooms_in_earlier_gap(history, config, name, today, first_day):
+            term_changes = [change.limited_to(earlier) for change in changes]
+        new_list = _with_changes(old_list, term_changes)
         if new_list.catalog is not old_list.catalog:
             steps[name] = new_list
     # Once the compared term has the changes, a repeated attempt no longer finds them.
     return sorted(steps.values(), key=lambda step: step.term == compared_term)
 
 
-def _later_terms(
-    history: RequestHistory, config: ClusterConfig, term: str, today: date, since: date | None
-) -> list[str]:
+def _later_terms(history: RequestHistory, config: ClusterConfig, term: str, today: date, first_day: date) -> list[str]:
     """Return the other terms that get the changes, and then the years that have not ended."""
-    own_calendar = find_term_calendar(history, term, configured_calendars(config))
-    own_first = since or (own_calendar.first if own_calendar else date.max)
     last_days = {}
     for name in upcoming_terms(history, config.current_term, today):
         calendar = history.terms[name].calendar_at(history.seq)
         last_days[name] = calendar.last if calendar else date.max
-    names = [name for name in sorted(last_days, key=last_days.__getitem__) if last_days[name] >= own_first]
+    names = [name for name in sorted(last_days, key=last_days.__getitem__) if last_days[name] >= first_day]
     names += [name for name, calendar in open_years(history).items() if calendar.last >= today]
     return [name for name in names if name != term]
+
+
+def _rooms_in_earlier_gap(
+    history: RequestHistory, config: ClusterConfig, name: str, today: date, first_day: date
+) -> Catalog | None:
+    """If a year still has a gap before `first_day`, return the rooms of the last term before that day.
+
+    A year has one list for all its gaps, so a room that grows in Spring would otherwise grow in December too.
+    """
+    year = open_years(history).get(name)
+    if year is None:
+        return None
+    terms = dated_terms(history, config.current_term)
+    start = max(today, year.first)
+    days = (start + timedelta(days=offset) for offset in range((year.last - start).days + 1))
+    gap_days = (day for day in days if not any(day in calendar for calendar in terms.values()))
+    if next(gap_days, date.max) >= first_day:
+        return None
+    earlier_terms = [term for term, calendar in terms.items() if calendar.last < first_day]
+    return history.terms[max(earlier_terms, key=lambda term: terms[term].last, default=name)].catalog
 
 
 def _with_changes(rooms: TermRoomList, changes: Sequence[RoomRevision]) -> TermRoomList:

@@ -11,7 +11,7 @@ from nodes.rooms.configured_machine import configured_calendars
 from ops.config.catalog_file import configured_catalog
 from ops.errors import REFUSED
 from ops.services.errors import InvalidInput
-from ops.services.terms.room_names import NameConflict, RoomNames, RoomsOfTerm
+from ops.services.terms.room_names import NameConflict, NameMatch, RoomNames, RoomsOfTerm
 from ops.text.term_labels import term_in_sentence
 from ops.text.translations import Translations, get_translations
 from projections.rooms.domain.term_calendar import TermCalendar
@@ -76,7 +76,7 @@ def conflict_in_words(conflict: NameConflict, translate: Translations, *, for_co
     """Name both terms and the first room's names in a sentence, and then the other rooms."""
     first, *others = conflict.matches
     text = translate(
-        "room_names.same_space" if first.is_part else "room_names.same_room",
+        _sentence_key(first),
         room=first.room,
         term=term_in_words(conflict.term, translate, for_command=for_command),
         other_room=first.other_room,
@@ -90,6 +90,12 @@ def conflict_in_words(conflict: NameConflict, translate: Translations, *, for_co
     return f"{text} {translate('room_names.more', count=len(others), pairs=', '.join(pairs))}"
 
 
+def _sentence_key(match: NameMatch) -> str:
+    if match.is_possible:
+        return "room_names.possibly_same_room"
+    return "room_names.same_space" if match.is_part else "room_names.same_room"
+
+
 def term_in_words(term: RoomsOfTerm, translate: Translations, *, for_command: bool = False) -> str:
     """Name a term within a sentence. Commands identify a year by its dates, as in their prompts."""
     if for_command and term.is_year and term.calendar is not None:
@@ -98,5 +104,9 @@ def term_in_words(term: RoomsOfTerm, translate: Translations, *, for_command: bo
 
 
 def _conflict_with_remedy(conflict: NameConflict, remedy_key: str, translate: Translations, for_command: bool) -> str:
-    remedy = translate("room_names.list_parts" if conflict.matches[0].is_part else remedy_key)
+    if conflict.matches[0].is_part:
+        remedy_key = "room_names.list_parts"
+    elif conflict.matches[0].is_possible:
+        remedy_key = "room_names.rename_or_list_both"
+    remedy = translate(remedy_key)
     return f"{conflict_in_words(conflict, translate, for_command=for_command)} {remedy}"

@@ -125,7 +125,7 @@ class RoomListChange:
 
 def _new_names(matches: Iterable[NameMatch]) -> dict[str, str]:
     """Return the new name of each room that matches exactly one other."""
-    pairs = [(match.room, match.other_room) for match in matches if not match.is_part]
+    pairs = [(match.room, match.other_room) for match in matches if not (match.is_part or match.is_possible)]
     counts = Counter(name for pair in pairs for name in pair)
     return {old: new for old, new in pairs if counts[old] == counts[new] == 1}
 

@@ -1,6 +1,7 @@
 """Find the changes of seats, features and reservations between two room lists, and apply them to a third."""
 
 from collections.abc import Iterable, Mapping, Sequence
+from datetime import date
 from typing import NamedTuple
 
 from ops.services.terms.room_names import rooms_by_name
@@ -30,6 +31,17 @@ class RoomRevision(NamedTuple):
         labels += [label for label in self.new.labels if normalize_name(label) in added]
         return room._replace(labels=tuple(labels))
 
+    def limited_to(self, earlier: Catalog) -> RoomRevision:
+        """Return the change without the seats and features that the room does not have yet in an earlier list."""
+        rooms = rooms_by_name(earlier)
+        room = rooms.get(self.new.id) or rooms.get(self.old.id, self.old)
+        seats = self.new.seats
+        if seats != self.old.seats:
+            seats = min(seats, room.seats)
+        features = _features_of(room) | _features_of(self.old)
+        labels = tuple(label for label in self.new.labels if normalize_name(label) in features)
+        return self._replace(new=self.new._replace(seats=seats, labels=labels))
+
 
 def _owner_ids(room: Room) -> set[int]:
     return {owner.faculty_id for owner in room.kept_for}
@@ -53,27 +65,32 @@ def find_room_changes(old: Catalog, new: Catalog, renamed: Iterable[tuple[str, s
     return changes
 
 
-def find_changes_since(history: RequestHistory, name: str) -> list[RoomRevision]:
-    """Return the changes in a term, in later terms and in years since that term was opened, oldest first."""
+def find_changes_since(history: RequestHistory, name: str, first_day: date) -> list[RoomRevision]:
+    """Return the changes in a term, in later terms and in years since that term was opened, oldest first.
+
+    They are for a list that applies from `first_day` on, so it gains nothing that a room has only from a later day.
+    """
     source = history.terms[name]
     source_calendar = source.calendar_at(history.seq)
-    lists: list[tuple[int, Catalog, Catalog]] = []
+    lists: list[tuple[int, Catalog, Catalog, bool]] = []
     for term in list(history.terms.values()):  # a copy, because another thread may apply an event
         calendar = term.calendar_at(history.seq)
         is_earlier = calendar and source_calendar and calendar.last < source_calendar.first
         if is_earlier or (term.closed_seq is not None and term is not source):
             continue
+        is_later = term is not source and (calendar is None or calendar.first > first_day)
         for seq in (term.opened_seq, *term.catalog_change_seqs):
             if seq <= source.opened_seq:
                 continue
             is_first_list = seq == term.opened_seq or term.catalog_at(seq - 1).is_sample
             if not is_first_list:
-                lists.append((seq, term.catalog_at(seq - 1), term.catalog_at(seq)))
+                lists.append((seq, term.catalog_at(seq - 1), term.catalog_at(seq), is_later))
             elif not is_year(history, term.name):  # a year's first list is only a copy
-                lists.append((seq, source.catalog_at(seq), term.catalog_at(seq)))
+                lists.append((seq, source.catalog_at(seq), term.catalog_at(seq), is_later))
     changes = []
-    for _, old, new in sorted(lists, key=lambda entry: entry[0]):
-        changes += find_room_changes(old, new)
+    for _, old, new, is_later in sorted(lists, key=lambda entry: entry[0]):
+        for change in find_room_changes(old, new):
+            changes.append(change.limited_to(source.catalog) if is_later else change)
     return changes
 
 

@@ -2,7 +2,8 @@
 
 Terms share a room only under exactly the same name, so a room with two names can be booked twice. Two names belong to
 one room if they have the same spelling, or the same building and number, or if any term once renamed one to the other.
-Names that one list contains together are always different rooms.
+Names that one list contains together are always different rooms. Two rooms that only resemble each other count as one
+until someone renames one of them, lists both, or replaces one with the other in a term and denies that it is a rename.
 """
 
 import re
@@ -10,9 +11,10 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property, lru_cache
-from itertools import combinations
+from itertools import combinations, pairwise
 from typing import Final, NamedTuple
 
+from ops.services.terms.resembling_rooms import find_resembling_rooms
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.limits import CATALOGS_MAX
 from projections.rooms.domain.name_matching import normalize_name
@@ -40,11 +42,15 @@ class RoomsOfTerm(NamedTuple):
 
 
 class NameMatch(NamedTuple):
-    """One room's names in two lists. With `is_part`, one is a joined room like `A+B` whose list lacks its parts."""
+    """One room's names in two lists. With `is_part`, one is a joined room like `A+B` whose list lacks its parts.
+
+    With `is_possible`, the rooms only resemble each other, so neither may be renamed without asking.
+    """
 
     room: str
     other_room: str
     is_part: bool = False
+    is_possible: bool = False
 
 
 class NameConflict(NamedTuple):
@@ -62,24 +68,33 @@ class Rename(NamedTuple):
 
 @dataclass(frozen=True)
 class RoomNames:
-    """The room lists of the open terms, and the renames of all terms, oldest first."""
+    """The room lists of the open terms, and the renames of all terms, oldest first.
+
+    `replacements` has each list of every term, together with the list that it replaced, if any.
+    """
 
     terms: Mapping[str, RoomsOfTerm] = field(default_factory=dict)
     renames: tuple[Rename, ...] = ()
+    replacements: tuple[tuple[Catalog, ...], ...] = ()
 
     @staticmethod
     def of(history: RequestHistory) -> RoomNames:
         terms = {}
         logged_renames: list[tuple[int, Rename]] = []
+        replacements: list[tuple[Catalog, ...]] = []
         for name, term in list(history.terms.items()):  # a copy, because another thread may apply an event
+            catalogs = [term.catalog_at(seq) for seq in (term.opened_seq, *term.catalog_change_seqs)]
+            replacements += [(catalogs[0],), *pairwise(catalogs)]
             logged_renames += _logged_renames(term)
             if term.closed_seq is None:
                 terms[name] = RoomsOfTerm(name, term.catalog, term.calendar_at(history.seq), is_year(history, name))
         logged_renames.sort(key=lambda entry: entry[0])
-        return RoomNames(terms, tuple(rename for _, rename in logged_renames))
+        return RoomNames(terms, tuple(rename for _, rename in logged_renames), tuple(replacements))
 
     def with_terms(self, *terms: RoomsOfTerm) -> RoomNames:
-        return replace(self, terms={**self.terms, **{term.name: term for term in terms}})
+        new_terms = {term.name: term for term in terms}
+        replaced = [(self.terms[name].catalog, term.catalog) for name, term in new_terms.items() if name in self.terms]
+        return replace(self, terms={**self.terms, **new_terms}, replacements=(*self.replacements, *replaced))
 
     def with_renames(self, renames: Iterable[Rename]) -> RoomNames:
         return replace(self, renames=(*self.renames, *renames))
@@ -108,7 +123,21 @@ class RoomNames:
         if catalog.catalog_id == other.catalog_id or catalog.is_sample or other.is_sample:
             return []
         candidates = _find_matches(catalog, other, self.renames)
-        return [match for match in candidates if match.is_part or not self._are_listed_together(match)]
+        matches = [match for match in candidates if match.is_part or not self._are_listed_together(match)]
+        return matches + self._possible_matches(catalog, other, matches)
+
+    def _possible_matches(self, catalog: Catalog, other: Catalog, matches: Sequence[NameMatch]) -> list[NameMatch]:
+        # Lists without a common room belong to separate campuses.
+        if rooms_by_name(catalog).keys().isdisjoint(rooms_by_name(other)):
+            return []
+        matched_names = {match.room for match in matches} | {match.other_room for match in matches}
+        rooms = [room for room in rooms_only_in(catalog, other) if room.id not in matched_names]
+        other_rooms = [room for room in rooms_only_in(other, catalog) if room.id not in matched_names]
+        # The current lists usually settle it, and there can be thousands of earlier ones.
+        if not find_resembling_rooms(rooms, other_rooms, self._lists):
+            return []
+        lists = [*self._lists, *map(_names_in, self.replacements)]
+        return [NameMatch(*names, is_possible=True) for names in find_resembling_rooms(rooms, other_rooms, lists)]
 
     def _are_listed_together(self, match: NameMatch) -> bool:
         return any(match.room in rooms and match.other_room in rooms for rooms in self._lists)
@@ -121,6 +150,10 @@ class RoomNames:
 @lru_cache(maxsize=64)
 def rooms_by_name(catalog: Catalog) -> Mapping[str, Room]:
     return {room.id: room for room in catalog.current_rooms}
+
+
+def _names_in(catalogs: Iterable[Catalog]) -> set[str]:
+    return {name for catalog in catalogs for name in rooms_by_name(catalog)}
 
 
 def rooms_only_in(catalog: Catalog, other: Catalog) -> list[Room]:

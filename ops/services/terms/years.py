@@ -160,7 +160,7 @@ def _rooms_for_year(history: RequestHistory, year: Year, overlapping: Sequence[s
     """Return the rooms of a new year. Raises TwoRoomNames if two of its terms name a room differently."""
     catalog = _merge_rooms_of_terms(history, year, overlapping)
     # The source is usually the running term, which does not get the changes that are made for later terms.
-    return apply_room_changes(catalog, find_changes_since(history, year.source))
+    return apply_room_changes(catalog, find_changes_since(history, year.source, year.calendar.first))
 
 
 def _merge_rooms_of_terms(history: RequestHistory, year: Year, overlapping: Sequence[str]) -> Catalog:

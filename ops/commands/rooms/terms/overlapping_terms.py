@@ -38,8 +38,9 @@ def read_current_history(cluster: ClusterOptions) -> RequestHistory | None:
 
 
 def check_room_names(cluster: ClusterOptions, term: str, dates: SetTermDates | None = None) -> None:
-    """Raise TwoRoomNames unless a term can get these dates, or be opened. Without a log, nothing is checked."""
-    history = read_current_history(cluster)
+    """Raise TwoRoomNames unless a term can get these dates, or be opened."""
+    # Only a new first or last day can make two terms overlap.
+    history = local_log(cluster).current() if dates and dates.first else read_current_history(cluster)
     if history is None:
         return
     config = cluster.load_configuration()

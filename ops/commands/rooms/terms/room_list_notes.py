@@ -1,14 +1,11 @@
 """Print what `term open` does, or leaves undone, in other terms."""
 
 from collections.abc import Sequence
-from contextlib import suppress
 
 from nodes.config.cluster import ClusterConfig
 from ops.commands.terminal.wrapping import echo
 from ops.config.command_lines import pasteable_command, pasteable_option
 from ops.config.time_zone import today
-from ops.services.errors import InvalidInput
-from ops.services.terms.later_terms import plan_later_terms
 from ops.services.terms.opening import TermRoomList, ends_import_undo, preview_room_list
 from ops.services.terms.removed_rooms import find_removed_rooms, propose_closures
 from ops.services.terms.years import find_year_additions
@@ -29,13 +26,6 @@ def print_later_changes(history: RequestHistory, steps: Sequence[TermRoomList]) 
 
 def _print_list(heading: str, lines: Sequence[str]) -> None:
     echo("\n  ".join(map(printable_text, (f"{heading}:", *lines))), err=True)
-
-
-def note_unchanged_terms(history: RequestHistory, config: ClusterConfig, rooms: TermRoomList) -> None:
-    with suppress(InvalidInput):  # the option would be refused
-        if names := ", ".join(step.term for step in plan_later_terms(history, config, rooms, today())):
-            note = f"note: the changed rooms stay as they are in {names}; --later-terms changes them there too"
-            echo(printable_text(note), err=True)
 
 
 def note_ended_undos(history: RequestHistory, rooms: TermRoomList, steps: Sequence[TermRoomList]) -> None:

@@ -98,9 +98,9 @@ def term_dates(
     the term if necessary. A change is refused if a room would be booked twice or used while closed, or if it would
     shift or drop bookings for specific dates. The command lists the meetings that sections gain and lose.
 
-    With a log on this machine, dates are also refused if the term would overlap one that names a room differently, and
-    the term's rooms are added to the years that it overlaps. If `aulario term between` has opened the gaps between
-    terms, the years that they now need are opened.
+    FIRST and LAST need an up-to-date log on this machine. They are refused if the term would overlap one that names a
+    room differently. The term's rooms are added to the years that it overlaps. If `aulario term between` has opened the
+    gaps between terms, the years that they now need are opened.
 
     Exit status 0 if the term has these dates, 1 if the servers refuse, 3 if no primary was reached or the outcome is
     unknown, 130 after Ctrl-C. If the outcome is unknown, the command to retry is printed.

@@ -24,11 +24,10 @@ from ops.commands.rooms.options.import_files import (
     read_room_file,
     room_list_options,
 )
-from ops.commands.rooms.terms.overlapping_terms import add_rooms_to_years, change_other_terms, read_current_history
+from ops.commands.rooms.terms.overlapping_terms import add_rooms_to_years, change_other_terms
 from ops.commands.rooms.terms.room_list_notes import (
     note_ended_undos,
     note_removed_rooms,
-    note_unchanged_terms,
     print_later_changes,
 )
 from ops.commands.rooms.terms.side_effects import with_side_effects
@@ -100,7 +99,11 @@ def _parse_rename(value: str) -> tuple[str, str]:
     help="The room OLD is named NEW in the file. May be repeated.",
 )
 @click.option("--all-terms", is_flag=True, help="Give the rooms the file's names in overlapping terms too.")
-@click.option("--later-terms", is_flag=True, help="Copy changed seats, features and reservations to later terms.")
+@click.option(
+    "--later-terms/--this-term",
+    default=True,
+    help="Copy changed seats, features and reservations to later terms (the default), or change only TERM.",
+)
 @click.option("--keep-allocations", is_flag=True, help="Refuse rather than release allocations of sample rooms.")
 @yes_option
 @as_option
@@ -132,8 +135,8 @@ def open_term(
     renames it in each of those terms, after a dry run; if that is interrupted, repeat the command. New rooms are also
     added to the years that TERM overlaps.
 
-    --later-terms copies the changed seats, features and reservations to the later terms and to the years, in the same
-    way. It never removes a room from them. Both options need an up-to-date log on this machine.
+    Changed seats, features and reservations are copied to the later terms and to the years, unless you pass
+    --this-term. No room is removed from them. The command needs an up-to-date log on this machine.
 
     Exit status 0 if the term has these rooms, 1 if the file has a problem or the servers refuse, 3 if no primary was
     reached or the outcome is unknown, 130 after Ctrl-C. If the outcome is unknown, the command to retry is printed.
@@ -143,7 +146,7 @@ def open_term(
       aulario term open 2037-2 --rooms rooms.xlsx --dir cluster
       aulario term open 2037-2 --rooms rooms.csv --kind "Workshop=lab" --yes -o json
       aulario term open 2037-2 --rooms rooms.csv --renamed "Oak=Oak Hall" --all-terms
-      aulario term open 2037-2 --rooms rooms.csv --later-terms
+      aulario term open 2037-2 --rooms rooms.csv --this-term
     """
     config = current_configuration(cluster, local_log(cluster))
     faculties = config.faculty_names()
@@ -153,34 +156,26 @@ def open_term(
     if room_import.catalog is None:
         raise OperationError(f"{file}: {format_count(len(room_import.problems), 'problem')}; nothing was sent", REFUSED)
     rooms = TermRoomList(name, room_import.catalog, renamed)
-    history = read_current_history(cluster)  # without one, the servers refuse ambiguous changes
-    if history is None and (all_terms or later_terms):
-        option = "--all-terms" if all_terms else "--later-terms"
-        raise OperationError(f"{option} needs an up-to-date log on this machine; run the command on a server", REFUSED)
-    effects = None if history is None else preview_room_list(history, rooms, get_translations("en"))
-    if effects is not None and effects.changes is not None and not effects.changes.is_sample:
+    history = local_log(cluster).current()
+    effects = preview_room_list(history, rooms, get_translations("en"))
+    if effects.changes is not None and not effects.changes.is_sample:
         for kind, lines in effects.lines_by_kind.items():
             heading = get_translations("en")(f"terms.{kind}", count=len(lines))
             echo("\n  ".join([f"{heading}:", *map(printable_text, lines)]), err=output == JSON)
-    if effects is not None and effects.changes is not None and not yes:
+    if effects.changes is not None and not yes:
         if effects.changes.is_sample and not keep_allocations:
             _print_requests_losing_rooms(effects.losing, output)
             keep_allocations = not effects.losing  # the user is about to agree to a change that releases nothing
         renamed = (*renamed, *_confirm_renames(effects.changes))
     rooms = rooms._replace(renamed=renamed)
     common_options = cluster.cluster_flag, principal_retry_option(principal)
-    steps: Sequence[TermRoomList] = ()
-    is_first_term = False
-    if history is not None:
-        rooms, steps = _compare_with_other_terms(RoomListChange(history, config, rooms), all_terms)
-        if later_terms:
-            steps = plan_later_terms(history, config, rooms, today(), steps)
-            print_later_changes(history, steps)
-        else:
-            note_unchanged_terms(history, config, rooms)
-        note_ended_undos(history, rooms, steps)
-        note_removed_rooms(history, config, rooms, *common_options)
-        is_first_term = should_become_current(history, config, name)
+    rooms, steps = _compare_with_other_terms(RoomListChange(history, config, rooms), all_terms)
+    if later_terms:
+        steps = plan_later_terms(history, config, rooms, today(), steps)
+        print_later_changes(history, steps)
+    note_ended_undos(history, rooms, steps)
+    note_removed_rooms(history, config, rooms, *common_options)
+    is_first_term = should_become_current(history, config, name)
     plan = plan_opening(Actor.with_key(principal), rooms, may_release=not keep_allocations)
     request = plan.command
     validate_request(request, principal)
@@ -192,7 +187,7 @@ def open_term(
         *pasteable_room_options(room_import, **read_options),
         *(pasteable_option("--renamed", f"{old}={new}") for old, new in renamed),
         "--all-terms" if all_terms else "",
-        "--later-terms" if later_terms else "",
+        "" if later_terms else "--this-term",
         "--keep-allocations" if keep_allocations else "",
         "--forget-answers" if read_options["forget_answers"] else "",
         "--yes",
