@@ -34,6 +34,7 @@ UNKNOWN_TRANSACTION: Final = "UNKNOWN_TRANSACTION"
 AMBIGUOUS: Final = "AMBIGUOUS"
 TERM_CLOSED: Final = "TERM_CLOSED"
 UNKNOWN_TERM: Final = "UNKNOWN_TERM"
+MEETINGS_AHEAD: Final = "MEETINGS_AHEAD"
 NOT_FREE: Final = "NOT_FREE"
 OVERTAKEN: Final = "OVERTAKEN"
 SIMILAR_NAME: Final = "SIMILAR_NAME"
@@ -207,12 +208,14 @@ class Reinstate(NamedTuple):
 class CloseTerm(NamedTuple):
     """Close a term, ending its holds and discarding its transactions.
 
-    Its name can never be reused (requirement A10).
+    Its name can never be reused (requirement A10). Without `drops_meetings`, the command is refused while a meeting or
+    a pending request lies ahead.
     """
 
     term: str
     actor: str
     attribution: Attribution | None = None
+    drops_meetings: bool = False
 
 
 class OpenTerm(NamedTuple):

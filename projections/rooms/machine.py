@@ -26,6 +26,7 @@ from projections.rooms.commands import (
 from projections.rooms.decisions import (
     administration,
     between_terms,
+    close_term,
     corrections,
     open_term,
     reinstatement,
@@ -166,7 +167,7 @@ class RoomsMachine:
             case Reinstate():
                 return reinstatement.decide_reinstatement(self.inventory, self.settings.bounds, command)
             case CloseTerm():
-                return administration.close_term(self.inventory, command)
+                return close_term.decide_close_term(self.inventory, command, self.moment_at(now_us))
             case OpenTerm():
                 return open_term.open_term(self.inventory, self.settings, command)
             case Correct() | CorrectPlacements():

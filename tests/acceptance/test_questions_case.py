@@ -98,8 +98,8 @@ def test_import_asks_again_when_a_row_gets_another_room_than_previewed(
 def test_term_close_asks_for_confirmation_in_a_terminal(running: RunningCluster, term: str) -> None:
     options = "--dir", running.directory
     assert aulario("request", "Solfeo", 2, 1, "--faculty", 1, "--term", term, *options).returncode == 0
-    declined = at_terminal("n\n", "term", "close", term, *options)
+    declined = at_terminal("n\n", "term", "close", term, "--drop-meetings", *options)
     assert (declined.returncode, "ends 1 allocation in 3 rooms, and 0 pending" in declined.stderr) == (1, True)
     assert aulario("request", "Solfeo", 1, 0, "--faculty", 1, "--term", term, *options).returncode == 0, "still open"
-    closed = at_terminal("", "term", "close", term, "--yes", *options)
+    closed = at_terminal("", "term", "close", term, "--drop-meetings", "--yes", *options)
     assert (closed.returncode, "3 classrooms and 1 lab" in closed.stdout) == (0, True)

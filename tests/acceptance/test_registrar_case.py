@@ -89,7 +89,7 @@ def test_a12_release_and_term_close_apply_once_across_failovers(
     running.kill(primary["pid"])
     assert stable_fields(json_output(release(first))) == stable_fields(released)
     assert stable_fields(json_output(release(first, "--as", f"faculty:{owner['id']}"))) == stable_fields(released)
-    close = ("term", "close", term, "--dir", running.directory, "-o", "json")
+    close = ("term", "close", term, "--drop-meetings", "--yes", "--dir", running.directory, "-o", "json")
     closed = json_output(aulario(*close))
     assert (closed["salones"], closed["laboratorios"], closed["reservas"]) == (380, 60, 0)
     assert closed["recibo"]["epoch"] > primary["epoch"]
@@ -133,7 +133,7 @@ def test_a10_transaction_ids_can_be_reused_after_their_term_is_closed(
         assert ask(pattern, term) == ("ACCEPTED", None)
         assert ask(pattern, f"{term}-b") == ask(pattern, term, 3) == ("INVALID", "CONFLICT")
         assert ask(pattern, term) == ("ACCEPTED", None)
-    json_output(aulario("term", "close", term, "--dir", running.directory, "-o", "json"))
+    json_output(aulario("term", "close", term, "--drop-meetings", "--yes", "--dir", running.directory, "-o", "json"))
     for pattern in faculties:
         assert ask(pattern, term, 3) == ("INVALID", "TERM_CLOSED")
         assert ask(pattern, f"{term}-b") == ("ACCEPTED", None)

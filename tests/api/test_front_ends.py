@@ -246,7 +246,7 @@ def run(front_end, row, directory, writer_token):
         events = [(event["type"], event["body"]) for event in writer.events_after(seq)]
         return outcomes, [(kind, body) for kind, body in events if kind in BOOKING_EVENTS]
     finally:  # the next term has the same dates, and would share these rooms
-        Sender(api.cluster.config).send(CloseRequest(str(uuid4()), term), OPERATOR)
+        Sender(api.cluster.config).send(CloseRequest(str(uuid4()), term, drops_meetings=True), OPERATOR)
 
 
 def without_varying_fields(value):

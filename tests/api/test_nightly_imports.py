@@ -166,7 +166,7 @@ def ten_nights(api, tmp_path_factory):
             api.run("term", "open", term, "--rooms", rooms, "--yes")
             return run_ten_nights(StudentSystem(Writer(api, term), rooms.with_name("export.csv")), front_end)
         finally:
-            api.run("term", "close", term, "--yes")
+            api.run("term", "close", term, "--drop-meetings", "--yes")
 
     return run
 
@@ -329,7 +329,7 @@ def test_python_refuses_a_file_above_the_limit_before_sending_it(system, api):
 def test_term_that_refuses_the_whole_list_is_named_once_and_nothing_is_logged(system, api, code):
     term = system.writer.term if code == "TERM_CLOSED" else system.writer.term.swapcase()
     if code == "TERM_CLOSED":
-        api.run("term", "close", term, "--yes")
+        api.run("term", "close", term, "--drop-meetings", "--yes")
     system.file.write_text("Faculty,Course,Hours\nOceanography,Tides,Mo 8-10\nOceanography,Reefs,Tu 8-10\n")
     command = "import", system.file, "--term", term, "--dir", api.directory, "--add-faculties", "--yes"
     seq, text, rows = system.writer.last_seq(), run_aulario(*command), run_aulario(*command, "-o", "json")

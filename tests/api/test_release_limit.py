@@ -40,7 +40,7 @@ def test_refusal_is_a_failing_job_until_the_next_success_or_the_end_of_the_term(
 
     writer.send_list(ROWS[:3], LIMITED, status=409)
     assert failing(api) == {1}
-    api.run("term", "close", writer.term, "--yes")
+    api.run("term", "close", writer.term, "--drop-meetings", "--yes")
     wait_for(lambda: failing(api) == {0}, "both servers to have closed the term")
 
 

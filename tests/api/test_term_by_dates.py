@@ -132,7 +132,7 @@ def test_ended_current_term_warns_and_a_closed_one_gives_way_to_a_published_term
     reply = put(site, "late", hours=["TU 08:00-10:00"]).json
     assert reply["status"] == "ACCEPTED" and "Fall ended" in reply["warning"]
 
-    site.run("term", "close", "Fall", "--yes")
+    site.run("term", "close", "Fall", "--drop-meetings", "--yes")
     reply = put(site, "next", hours=["TU 08:00-10:00"]).json
     assert (reply["term"], reply["warning"]) == ("Spring", None)
 

@@ -71,7 +71,7 @@ def writer(api, term):
     open_term(api, term)
     yield Writer(api, term)
     # The next test's term has the same dates, and would share these rooms
-    Sender(api.cluster.config).send(CloseRequest(str(uuid4()), term), OPERATOR)
+    Sender(api.cluster.config).send(CloseRequest(str(uuid4()), term, drops_meetings=True), OPERATOR)
 
 
 def booked_classes(writer):

@@ -164,7 +164,7 @@ class _Load:
                 old = self.request(number - RELEASED_EVERY)
                 yield Release(old.transaction_id, old.faculty_id, faculty_actor(old.faculty_id), "")
             if number % PER_TERM == 0 and number >= OPEN_TERMS * PER_TERM:
-                yield CloseTerm(_term(number // PER_TERM - OPEN_TERMS), OPERATOR_ACTOR)
+                yield CloseTerm(_term(number // PER_TERM - OPEN_TERMS), OPERATOR_ACTOR, drops_meetings=True)
 
 
 def _term(number: int) -> str:

@@ -194,7 +194,7 @@ class Campus:
             Case("close a building, 1,200 moves", correction(closes=names[:CLOSED_ROOMS], changes=moves)),
             Case("200 amendments", correction(amendments=amendments[:200])),
             Case("1,400 amendments, refused", correction(amendments=amendments), is_accepted=False),
-            Case("close the term", CloseTerm(TERM, OPERATOR_ACTOR)),
+            Case("close the term", CloseTerm(TERM, OPERATOR_ACTOR, drops_meetings=True)),
         ]
 
 

@@ -111,7 +111,7 @@ class _University:
             term, index = divmod(number, self._sections)
             if index == 0:
                 if term >= OPEN_TERMS:
-                    yield CloseTerm(_term_name(term - OPEN_TERMS), OPERATOR_ACTOR)
+                    yield CloseTerm(_term_name(term - OPEN_TERMS), OPERATOR_ACTOR, drops_meetings=True)
                 first, last = (f"{FIRST_YEAR + term // 2}-{day}" for day in TERM_DATES[term % 2])
                 yield SetTermDates(f"dates-{term}", _term_name(term), OPERATOR_ACTOR, first, last)
             elif index % AMENDED_EVERY == 0:

@@ -102,7 +102,7 @@ def _fill_logs(config: ClusterConfig, sections: int, years: int, closed: Collect
             terms_to_close.append(term)
 
     for year in range(YEARS - years, YEARS):
-        commands[len(requests)] += [CloseTerm(term, OPERATOR_ACTOR) for term in terms_to_close]
+        commands[len(requests)] += [CloseTerm(term, OPERATOR_ACTOR, drops_meetings=True) for term in terms_to_close]
         terms_to_close.clear()
         monday = FIRST_MONDAY + year * YEAR_LENGTH
         for season, (start, end) in TERM_WEEKS.items():

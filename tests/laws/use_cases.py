@@ -400,7 +400,7 @@ class UseCases:
         def effect(meetings):
             return all(each.day <= self._story.today for each in meetings)
 
-        return Action(aspects, ("term", "close", TERM, "--yes"), effect=effect)
+        return Action(aspects, ("term", "close", TERM, "--drop-meetings", "--yes"), effect=effect)
 
     def _correct_rooms(self, meeting, scope, rooms, *words):
         action = self._change(meeting, scope, [], words=("room", *words, *self._days(meeting, scope), *REASON, *JSON))

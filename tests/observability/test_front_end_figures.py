@@ -37,7 +37,7 @@ def writer(api, tmp_path):
     api.run("term", "open", term, "--rooms", rooms, "--yes")
     api.run("term", "dates", term, "2040-09-03", "2040-09-28")  # four weeks
     yield Writer(api, term)
-    api.run("term", "close", term, "--yes")
+    api.run("term", "close", term, "--drop-meetings", "--yes")
 
 
 @pytest.mark.parametrize(("front_end", "role"), [*((each, ADMIN) for each in FRONT_ENDS), (Python, "faculty:1")])

@@ -37,7 +37,7 @@ def test_panels_agree_with_the_clients(tmp_path):
 
         api.run("request", "--faculty", 1, "Choir", 1, 0, "--term", "other")
         releases_s = write_through_api(api, coordinator, lecturer)
-        api.run("term", "close", "T", "--yes")
+        api.run("term", "close", "T", "--drop-meetings", "--yes")
         Browser(api).page("/solicitudes")
         # Two commands, a retry, a request, its approval and the sign-in.
         assert count_headline_writes(url) - writes_before == 2 * BOOKINGS + 6

@@ -74,7 +74,7 @@ def test_index_finds_what_a_scan_finds(seed):
         for number in range(120):
             change_at_random(campus, history, rng, number)
             if number == 100:
-                campus.do(CloseTerm(TERMS[1], OPERATOR))
+                campus.do(CloseTerm(TERMS[1], OPERATOR, drops_meetings=True))
             for batch in campus.batches:
                 if batch.first_seq > history.seq:
                     history.apply(batch)

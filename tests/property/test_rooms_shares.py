@@ -46,7 +46,7 @@ def play(bounds: Quotas, floods: list[tuple[int, int, str, str]], programs_max: 
             if ending in ("accept", "reject"):
                 driver.do(Answer(command.transaction_id, HOSTILE, ending == "accept"))
             elif ending == "close":
-                driver.do(CloseTerm(name, "operator:registrar"))
+                driver.do(CloseTerm(name, "operator:registrar", drops_meetings=True))
             elif ending == "expired":
                 driver.now_us += 1_000
     return driver

@@ -223,7 +223,7 @@ GENERATORS = {
     Answer: answers,
     ReleaseRequest: releases,
     ReinstateRequest: reinstatements,
-    CloseRequest: st.builds(CloseRequest, names, names, attributions),
+    CloseRequest: st.builds(CloseRequest, names, names, attributions, st.booleans()),
     OpenRequest: st.builds(OpenRequest, names, names, st.just(LABELLED.rooms), renames, flags, attributions),
     CorrectRequest: corrections,
     PlacementsRequest: placements,

@@ -85,4 +85,4 @@ def add_activated_history(driver):
     released_seq = do(Release("genetics", 1, OPERATOR, "not in the list", TODAY, by_import=True), imported)
     do(Release("by alias", 1, OPERATOR, "not in the list", TODAY, by_import=True), imported)
     do(Reinstate("genetics", 1, OPERATOR, "undone", released_seq), olga._replace(undone_import_id="import 1"))
-    do(CloseTerm("2027-2", OPERATOR), root)
+    do(CloseTerm("2027-2", OPERATOR, drops_meetings=True), root)

@@ -228,7 +228,7 @@ class BulkHistory:
         endings = [
             self._directory_change(events.PersonRemoved(ACCOUNTS[0])),
             self._correction(closes=names("D{}"), first=day(1, 1), last=day(1, 1)),
-            commands.CloseTerm(TERM, OPERATOR),
+            commands.CloseTerm(TERM, OPERATOR, drops_meetings=True),
         ]
         for weekday, ending in enumerate(endings):
             sender = Attribution(ACCOUNTS[weekday], PROXY, role=REQUESTER_ROLE)

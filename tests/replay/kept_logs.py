@@ -191,7 +191,7 @@ def first_release_history() -> Driver:
     driver.extend(1_000)
     driver.now_us += LONG_HOLD_MS * 1_000
     driver.expire()
-    driver.do(CloseTerm("2026-1", "operator:ana"))
+    driver.do(CloseTerm("2026-1", "operator:ana", drops_meetings=True))
     driver.do(Reserve("held", 1, "F1", 1, "P1", "2025-2", 1, 1, False))
     return driver
 

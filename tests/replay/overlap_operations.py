@@ -127,7 +127,7 @@ class OverlapOperations(ExamOperations):
     def close_term(self):
         if len(self._open_terms()) <= TERMS_MAX or (first_day_in_name(self._term) and self._happens(0.8)):
             raise NotApplicable
-        return commands.CloseTerm(self._term, OPERATOR)
+        return commands.CloseTerm(self._term, OPERATOR, drops_meetings=self._happens(0.8))
 
     def choose_current_term(self):
         if first_day_in_name(self._term):

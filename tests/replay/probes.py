@@ -8,16 +8,19 @@ from collections import Counter
 from datetime import datetime
 from functools import cache
 from typing import Any, NamedTuple
+from zoneinfo import ZoneInfo
 
 from es.machine import Accepted, Refused
+from ops.services.terms.lifecycle import preview_losses
 from projections.rooms import commands
 from projections.rooms.commands import CloseTerm, Proposal, RaiseAlert, Reinstate, Release, Reserve
+from projections.rooms.decisions.close_term import losses_reason
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import DIRECTORY_TYPES
 from projections.rooms.domain.attribution import COMMAND, PROXY, Attribution
 from projections.rooms.domain.catalog import default_catalog, positions_in
 from projections.rooms.domain.limits import Quotas
-from projections.rooms.domain.moment import Moment
+from projections.rooms.domain.moment import Moment, log_time_in
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import requested_times
@@ -169,7 +172,14 @@ def _term_probes(history, term):
                 rooms.update(term.catalog.rooms[position].kind for position in single_rooms)
     holds = sum(not history.answered[row] for row in rows)
     totals = {"classrooms": rooms["classroom"], "labs": rooms["lab"], "holds": holds}
-    yield Probe(CloseTerm(term.name, OPERATOR), totals)
+    yield Probe(CloseTerm(term.name, OPERATOR, drops_meetings=True), totals)
+    # The page counts the losses in the read model, so it must offer its checkbox exactly when the primary refuses.
+    now_us = history.ts_us(history.seq)
+    losses = preview_losses(
+        history, term.name, Moment.of(log_time_in(ZoneInfo(history.directory.time_zone or "UTC"), now_us))
+    )
+    refusal = {"reason": losses_reason(term.name, losses), "events": []}
+    yield Probe(CloseTerm(term.name, OPERATOR), refusal if any(losses) else totals, now_us)
 
     # The configuration need not name a term that an operator has chosen, or whose rooms an operator has supplied.
     is_listed = term.catalog_change_seqs or is_operator(notes[term.opened_seq].actor)

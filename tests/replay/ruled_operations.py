@@ -99,7 +99,7 @@ class RuledOperations(RandomCommands):
 
     def close_ruled_term(self):
         sender = self._sender(self._choice(OPERATORS))
-        return commands.CloseTerm(self._dated_term(), sender.role, sender)
+        return commands.CloseTerm(self._dated_term(), sender.role, sender, drops_meetings=self._happens(0.7))
 
     def raise_ruled_alert(self):
         return commands.RaiseAlert(self._text("ALERT"), self._pick(self._terms()))

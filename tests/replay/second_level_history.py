@@ -62,7 +62,7 @@ def add_second_level_history(driver):
     do(ChangeDirectory("mail", position, "web:a"))
 
     driver.set_log_time("2030-09-10 12:00")
-    do(CloseTerm(TERM, OPERATOR))
+    do(CloseTerm(TERM, OPERATOR, drops_meetings=True))
 
 
 def add_requests_history(driver):

@@ -143,7 +143,7 @@ def test_a17_closing_a_term_changes_no_answer_for_the_event_before_it(seed, new_
         before = RequestHistory.of(campus.batches_after(0))
         if calendar := campus.calendar(term.name):
             campus.today = calendar.first + timedelta(3)  # while it has meetings left
-        campus.send(CloseTerm(term.name, OPERATOR))
+        campus.send(CloseTerm(term.name, OPERATOR, drops_meetings=True))
         assert before.seq == term.closed_seq - 1
         assert_same_past_answers(before, campus.history)
         dropped_count += sum(bool(booking.dropped_times) for booking in campus.history.bookings(term.name))

@@ -51,7 +51,7 @@ def test_copies_forget_the_same_superseded_imports(monkeypatch):
 def test_dismissal_skips_the_denial_that_had_its_id_in_a_closed_term():
     office = Office()
     office.reserve("again", 400, 0, term="earlier")
-    office.do(CloseTerm("earlier", OPERATOR))
+    office.do(CloseTerm("earlier", OPERATOR, drops_meetings=True))
     office.reserve("again", 400, 0)
     office.do(CorrectPlacements("dismiss", TERM, OPERATOR, "handled", dismisses=((1, "again"),)))
     denials = RequestHistory.of(office.batches).bookings_with_id("again")

@@ -25,7 +25,11 @@ def test_copies_agree_on_an_id_that_a_closed_term_had_used(tmp_path, first_endin
     driver.begin_epoch()
     for number, ending in enumerate((first_ending, *STEPS)):
         term = f"term {number}"
-        for command in (request("again", 1, 0, term=term), *STEPS[ending], CloseTerm(term, "operator:ana")):
+        for command in (
+            request("again", 1, 0, term=term),
+            *STEPS[ending],
+            CloseTerm(term, "operator:ana", drops_meetings=True),
+        ):
             driver.do(command)
 
     replay, restored, quick_replays = Copy(*projections()), Copy(*projections()), QuickReplays()

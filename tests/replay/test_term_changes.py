@@ -93,7 +93,7 @@ CHANGES = {
     ],
     "rooms renamed": [OpenTerm("change", "main", room_list(RENAMED.values()), OPERATOR, tuple(RENAMED.items()))],
     "rooms reopened": [Correct("change", "main", OPERATOR, "test", reopens=("closed", "closed later"))],
-    "other term closed": [CloseTerm("other", OPERATOR)],
+    "other term closed": [CloseTerm("other", OPERATOR, drops_meetings=True)],
 }
 
 
@@ -106,7 +106,7 @@ def test_copies_agree_after_a_change_to_a_term_with_every_kind_of_occupant(chang
     replay = Copy(campus.replay.state, campus.history)
     restored_before = replay.restored()
 
-    for command in (*change, *FREE_EVERY_ROOM, CloseTerm("main", OPERATOR)):
+    for command in (*change, *FREE_EVERY_ROOM, CloseTerm("main", OPERATOR, drops_meetings=True)):
         answer, seq = campus.send(command)
         assert seq, answer
         restored_before.catch_up_with(campus)

@@ -78,7 +78,7 @@ class Registrar:
 
     def close_all(self):
         for name in self._opened:
-            self.site.run("term", "close", name, "--yes")
+            self.site.run("term", "close", name, "--drop-meetings", "--yes")
 
 
 def status(site, term):

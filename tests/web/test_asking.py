@@ -168,7 +168,7 @@ def summer_term(site):
     name = f"verano-{uuid4().hex[:6]}"
     site.run("term", "dates", name, "2027-01-04", "2027-02-26")
     yield name
-    site.run("term", "close", name, "--yes")
+    site.run("term", "close", name, "--drop-meetings", "--yes")
 
 
 def test_form_books_several_dates(site, browse, summer_term):

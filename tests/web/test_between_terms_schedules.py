@@ -270,7 +270,7 @@ def test_calendar_stays_valid_after_the_only_term_of_its_class_is_closed(site, t
     site.wait_for_newest_event()
     page = site.browse("/horario", signed_in=False)
     assert len(events_of(page.get("/horario/semana.ics?programa=Diving"))) == 1
-    site.run("term", "close", "Summer", "--yes")
+    site.run("term", "close", "Summer", "--drop-meetings", "--yes")
     site.wait_for_newest_event()
     assert events_of(page.get("/horario/semana.ics?programa=Diving")) == []
     assert page.get("/horario/semana.ics?programa=Divng").status == 404

@@ -285,7 +285,7 @@ def test_only_operators_are_offered_the_edit_of_an_open_term(site):
     for url in (week, f"{week}&vista=tipica"):
         assert site.browse(url, language="en").links("Edit the room")
         assert not site.browse(url, "faculty:1", language="en").links("Edit the room")
-    site.run("term", "close", "Spring", "--yes")
+    site.run("term", "close", "Spring", "--drop-meetings", "--yes")
     assert not site.browse(week, language="en").links("Edit the room")
 
 

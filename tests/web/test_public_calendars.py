@@ -153,7 +153,7 @@ def test_subscription_empties_and_continues_in_the_next_term(campus):
     campus.add("Soil A", "WE 14:00-16:00", seats=90)
     campus.correct(dismisses=((1, "Soil A"),))
     assert campus.events("Soil A") == []
-    campus.do(CloseTerm(TERM, OPERATOR))
+    campus.do(CloseTerm(TERM, OPERATOR, drops_meetings=True))
     assert campus.events(ALGEBRA) == []
     campus.set_dates("summer", "2027-06-07", "2027-06-11")
     campus.add(ALGEBRA, "MO 08:00-10:00", term="summer", transaction_id="summer")

@@ -65,7 +65,7 @@ def test_term_dates_a_break_and_a_single_date_booking_are_entered_in_forms(site,
         "section      Charla: now meets November 5, 8:00–9:00, in 102",
     ]
     assert [meeting["seats"] for meeting in site.rows("room", "week", "102", "--term", "2031-2")] == [50]
-    site.run("term", "close", "2031-2", "--yes")
+    site.run("term", "close", "2031-2", "--drop-meetings", "--yes")
 
 
 def test_open_pages_follow_corrections_and_changes_to_a_term(site: Site, visit: Visitor, tmp_path: Path) -> None:
@@ -93,7 +93,7 @@ def test_open_pages_follow_corrections_and_changes_to_a_term(site: Site, visit: 
     expect(room_map.locator("#plan a.room")).to_have_count(4)
     expect(room_map.locator("#plan a.taken")).to_have_attribute("title", re.compile("^102, .*Química"))
 
-    site.run("term", "close", term, "--yes")
+    site.run("term", "close", term, "--drop-meetings", "--yes")
     expect(request.get_by_role("link", name="Cancelar…")).to_have_count(0)
 
 
@@ -212,6 +212,24 @@ def test_term_without_meeting_times_counts_its_taken_rooms(site, browse):
     assert browse("/periodos").find("#terms tr", "2038-2").text("td.num") == "440 (2 ocupadas) · Ocupación"
 
 
+def test_closing_a_term_drops_a_new_meeting_only_with_the_checkbox(site, visit):
+    site.run("term", "dates", "2050-1", "2050-02-07", "2050-02-25")
+    page = visit("/periodos/cerrar?periodo=2050-1", language="en")
+    assert page.locator("#cancela").count() == 0
+    site.run("request", "Física", 1, 0, "--faculty", 2, "--term", "2050-1", "--when", "Mo 8-10")
+
+    def close():
+        page.fill("#nombre", "2050-1")
+        with page.expect_navigation():
+            page.click("text=Close permanently")
+
+    close()
+    assert page.inner_text("[role=alert]").endswith("or tick the box to drop them.")
+    page.get_by_label("Drop the 3 meetings that have not begun.").check()
+    close()
+    assert "closed" in page.locator("#terms tr", has_text="2050-1").inner_text()
+
+
 def test_closing_a_term_requires_typing_its_name(site, browse, check_look):
     for options in ((), ("--when", "Mo 8-10", "--group", "01"), ("--when", "Tu 8-10", "--group", "02")):
         site.run("request", "Física", 1, 0, "--faculty", 2, "--term", "2031-1", *options)
@@ -221,10 +239,13 @@ def test_closing_a_term_requires_typing_its_name(site, browse, check_look):
     page.click(row.link("Cerrar"))
     assert "reservas de 2 aulas. 2 grupos tienen aulas por horas." in page.text("main")
     check_look(page, "close-term")
+    assert page.text("label.check") == "Eliminar las 3 reservas, que no tienen fechas y pueden seguir en uso."
     page.fill("#nombre", "2031-2")
+    page.check("#cancela")
     page.submit()
     assert page.text(".error") == "No es el nombre del periodo."
     page.fill("#nombre", "2031-1")
+    page.check("#cancela")
     page.submit()
     assert "cerrado" in page.find("tr", "2031-1").text()
 
@@ -351,7 +372,7 @@ def test_imports_of_a_closed_term_are_listed_on_request(site, browse, check_look
     page = browse("/periodos", language="en")
     assert "1 booked" in page.find(".imports", term).text()
 
-    site.run("term", "close", term, "--yes")
+    site.run("term", "close", term, "--drop-meetings", "--yes")
     page.reload()
     assert page.count(".imports", term) == 0
     check_look(browse("/periodos"), "closed-imports")

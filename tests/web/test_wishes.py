@@ -48,7 +48,7 @@ def test_preview_for_a_closed_term_says_so_once_and_offers_nothing(site, browse,
     page = browse("/pedir/lista", language="en")
     page.select("#periodo", "Closing")
     page.upload("#archivo", Upload("list.csv", b"Faculty,Course,Hours\n1,Art,Mo 8-10\n1,Law,Tu 8-10\nZoo,Ants,We 8-10"))
-    site.run("term", "close", "Closing", "--yes")
+    site.run("term", "close", "Closing", "--drop-meetings", "--yes")
     page.submit()
     assert (page.text("main").count("is closed"), page.count("main button")) == (1, 0)
     check_look(page, "refused-list")

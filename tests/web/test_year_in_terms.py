@@ -70,7 +70,7 @@ def test_closing_a_year_first_lists_what_it_drops(site, registrar, check_look):
     lines = ["Elm is closed: December 1 to February 1 (Roof)", "Talk: January 5, 8:00–10:00 (Oak)"]
     assert site.browse(f"/periodos/cerrar?periodo={year}", language="en").texts("#year-losses li") == lines
     check_look(site.browse(f"/periodos/cerrar?periodo={year}"), "close-year")
-    unconfirmed = registrar.attempt("term", "close", year)
+    unconfirmed = registrar.attempt("term", "close", year, "--drop-meetings")
     assert (unconfirmed.returncode, [line for line in lines if line in unconfirmed.stderr]) == (2, lines)
     assert registrar.history().terms[year].closed_seq is None
 
@@ -78,7 +78,7 @@ def test_closing_a_year_first_lists_what_it_drops(site, registrar, check_look):
 def test_only_the_current_term_is_marked(site, registrar):
     fall, spring = registrar.open(["Oak"], FALL), registrar.open(["Oak"], SPRING)
     site.run("term", "use", fall)
-    site.run("term", "close", fall)
+    site.run("term", "close", fall, "--yes")
     page = site.browse("/periodos", language="en")
     assert [row.text("a[href^='/aulas']") for row in page.find_all("#terms tr", "current")] == [fall]
     assert page.value("#actual") == ""

@@ -52,7 +52,7 @@ def close_the_year_while_it_is_opened(site, monkeypatch):
     async def send_before_the_colleague(self, *arguments):
         monkeypatch.setattr(CommandSender, "send_admin_command", send)
         answer = await send(self, *arguments)
-        await asyncio.to_thread(site.run, "term", "close", YEAR, "--yes")
+        await asyncio.to_thread(site.run, "term", "close", YEAR, "--drop-meetings", "--yes")
         return answer
 
     monkeypatch.setattr(CommandSender, "send_admin_command", send_before_the_colleague)

@@ -6,6 +6,7 @@ from typing import Final
 
 from nodes.rooms.wire.messages import (
     AnyMessage,
+    CloseRequest,
     PlacementsRequest,
     ReinstateRequest,
     ReleaseRequest,
@@ -29,6 +30,9 @@ def type_tag_suffix(request: AnyMessage) -> str:
             return "" if request.at is None else "2"
         case RulesRequest():
             return "2" if request.published is not None or request.longest_hours or request.days_ahead else ""
+        case CloseRequest():
+            # Servers up to release 0.11.0 drop the coming meetings of every CIE, but refuse a CIE2.
+            return "" if request.drops_meetings else "2"
         case PlacementsRequest():
             return _correction_suffix(request)
     return ""

@@ -153,6 +153,7 @@ class CloseRequest(NamedTuple):
     transaction_id: str
     term: str
     attribution: Attribution | None = None
+    drops_meetings: bool = False
 
 
 class TermClosedReply(NamedTuple):

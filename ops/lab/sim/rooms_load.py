@@ -186,4 +186,4 @@ class RoomsLoad:
             if len(self.terms) < OPEN_TERMS:
                 self.terms.append(f"term-{self.terms_created}")
                 self.terms_created += 1
-            self._issue_command(self.registrar, CloseTerm(term, REGISTRAR))
+            self._issue_command(self.registrar, CloseTerm(term, REGISTRAR, drops_meetings=True))

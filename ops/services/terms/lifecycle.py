@@ -6,7 +6,7 @@ from uuid import uuid4
 
 from es.errors import LogError
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.wire.messages import CloseRequest
+from nodes.rooms.wire.messages import CloseRequest, Res
 from ops.errors import REFUSED, OperationError
 from ops.services.errors import InvalidInput
 from ops.services.plans import Actor, CommandPlan, Note, ReadHistory
@@ -14,11 +14,14 @@ from ops.text.dates import booked_times_in_words
 from ops.text.formatting import printable_text
 from ops.text.placements import closures_in_words
 from ops.text.translations import Translations
+from projections.rooms.commands import BAD_FIELD
 from projections.rooms.decisions.term_admission import similar_term_reason
 from projections.rooms.directory.events import CurrentTermChosen
+from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.name_matching import find_similar_term
+from projections.rooms.domain.term_losses import TermLosses, count_term_losses
 from projections.rooms.domain.years import first_day_in_name
-from projections.rooms.history.columns import CONFIRMED
+from projections.rooms.history.columns import CONFIRMED, HELD
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.years import is_year, open_years
@@ -81,8 +84,23 @@ def should_become_current(history: RequestHistory, config: ClusterConfig, term: 
     return config.catalog is None and not has_other_real_rooms
 
 
-def plan_closing(actor: Actor, term: str, transaction_id: str = "") -> CommandPlan[CloseRequest]:
-    return CommandPlan(CloseRequest(transaction_id or str(uuid4()), term), actor.operator_role())
+def plan_closing(
+    actor: Actor, term: str, transaction_id: str = "", *, drops_meetings: bool
+) -> CommandPlan[CloseRequest]:
+    request = CloseRequest(transaction_id or str(uuid4()), term, drops_meetings=drops_meetings)
+    return CommandPlan(request, actor.operator_role())
+
+
+def is_refused_by_earlier_release(refusal: Res) -> bool:
+    """Return whether a server did not know the type of a request to close a term, as during a rolling upgrade."""
+    return refusal.code == BAD_FIELD and (refusal.reason or "").startswith("tipo:")
+
+
+def preview_losses(history: RequestHistory, name: str, moment: Moment) -> TermLosses:
+    """Return what closing a term at `moment` would drop."""
+    confirmed = (booking.hours for booking in history.bookings(name, [CONFIRMED]))
+    pending = (booking.hours for booking in history.bookings(name, [HELD]))
+    return count_term_losses(history.terms[name].calendar_at(history.seq), moment, confirmed, pending)
 
 
 def preview_closing(history: RequestHistory, name: str) -> ClosingEffects:

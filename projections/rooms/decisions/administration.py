@@ -1,12 +1,12 @@
-"""Decide administrative commands: release rooms, close a term and record an alert."""
+"""Decide administrative commands: release rooms and record an alert."""
 
 from datetime import date, timedelta
 
 from es.machine import Accepted, Decision, ReadResult
 from es.name_validation import ID_MAX, is_name
 from projections.rooms import commands, events
-from projections.rooms.commands import CloseTerm, RaiseAlert, Release, Result, TermResult
-from projections.rooms.decisions.field_validation import bad_periods_reason, is_text, term_reason, truncate_reason
+from projections.rooms.commands import RaiseAlert, Release, Result
+from projections.rooms.decisions.field_validation import bad_periods_reason, is_text, truncate_reason
 from projections.rooms.decisions.read_position import refusal_if_overtaken
 from projections.rooms.decisions.results import bad_field_result, bad_name_result, invalid_result
 from projections.rooms.domain.date_scope import date_scope
@@ -18,7 +18,7 @@ from projections.rooms.event_encoding import event_of
 from projections.rooms.events import faculty_actor
 from projections.rooms.state import outcomes
 from projections.rooms.state.outcomes import TransactionOutcome
-from projections.rooms.state.term import ClosedTermTotals, Term
+from projections.rooms.state.term import Term
 from projections.rooms.state.write_model import WriteModel
 
 
@@ -95,25 +95,6 @@ def _build_dated_release_event(
     return released_event._replace(since=str(scope.first), at=scope.times.periods())
 
 
-def close_term(state: WriteModel, command: CloseTerm) -> Decision:
-    """Close a term, ending its holds and discarding its transactions (requirement A10).
-
-    A retry gets the first reply.
-    """
-    if not is_text(command.actor) or not is_text(command.term):
-        return ReadResult(TermResult(command.term, commands.INVALID, commands.BAD_FIELD, "term or actor is too long"))
-    term = state.terms.get(command.term)
-    if term is not None:
-        event = event_of(events.TermClosed(term.number), command.actor, "")
-        return Accepted((event,), _build_close_term_result(command.term, term.closing_totals(0)))
-    closure = state.closed_terms.get(command.term)
-    if closure is not None:
-        return ReadResult(_build_close_term_result(command.term, closure), closure.seq)
-    suffix = "was ever opened; open terms" if state.terms else "was ever opened"
-    reason = term_reason("no term (semester)", command.term, suffix, state.terms)
-    return ReadResult(TermResult(command.term, commands.INVALID, commands.UNKNOWN_TERM, reason))
-
-
 def raise_alert(state: WriteModel, command: RaiseAlert) -> Decision:
     """Record an alert raised by the server (requirement A13).
 
@@ -123,18 +104,6 @@ def raise_alert(state: WriteModel, command: RaiseAlert) -> Decision:
     if term is not None and command.code in term.alerts:
         return ReadResult(None)
     return Accepted((event_of(events.AlertRaised(command.code, command.term), events.SYSTEM_ACTOR, ""),), None)
-
-
-def _build_close_term_result(term: str, closure: ClosedTermTotals) -> TermResult:
-    return TermResult(
-        term=term,
-        status=commands.ACCEPTED,
-        code=None,
-        reason=None,
-        classrooms=closure.classrooms,
-        labs=closure.labs,
-        holds=closure.holds,
-    )
 
 
 def _find_bad_release_field(command: Release) -> str | None:

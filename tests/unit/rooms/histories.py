@@ -65,7 +65,7 @@ COMMANDS: st.SearchStrategy[Any] = st.one_of(
     st.builds(partial(Release, reason="roof"), IDS, st.just(2), st.sampled_from(["faculty:2", "operator:ana"])),
     st.builds(RaiseAlert, st.just("OVERLOAD"), TERMS | st.none()),
 )
-CLOSINGS = st.builds(CloseTerm, TERMS, st.just("operator:ana"))
+CLOSINGS = st.builds(CloseTerm, TERMS, st.just("operator:ana"), drops_meetings=st.booleans())
 
 STEPS = st.lists(
     st.one_of(

@@ -306,8 +306,8 @@ def test_a10_closed_term_drops_its_transactions_and_refuses_new_ones(driver: Dri
     driver.allocate("t1", 7, 2)
     driver.reserve("t2", 7, 2)
     driver.reserve("other", 7, 2, term="2026-1")
-    assert driver.do(CloseTerm("2025-2", "operator:registrar")).status == "ACCEPTED"
-    assert driver.do(CloseTerm("2025-2", "operator:registrar")).status == "ACCEPTED"
+    assert driver.do(CloseTerm("2025-2", "operator:registrar", drops_meetings=True)).status == "ACCEPTED"
+    assert driver.do(CloseTerm("2025-2", "operator:registrar", drops_meetings=True)).status == "ACCEPTED"
     assert len(driver.events("TermClosed")) == 1
     assert driver.accept("t1").code == "UNKNOWN_TRANSACTION"
     assert driver.accept("t2").code == "UNKNOWN_TRANSACTION"
@@ -323,16 +323,16 @@ def test_a10_term_close_reports_what_it_ended_and_is_idempotent(driver: Driver) 
     driver.allocate("released", 5, 0)
     driver.do(Release("released", 1, "faculty:1", ""))
     driver.reserve("held", 3, 0)
-    closed = driver.decide(CloseTerm("2025-2", "operator:ana"))
+    closed = driver.decide(CloseTerm("2025-2", "operator:ana", drops_meetings=True))
     assert isinstance(closed, Accepted)
     assert closed.answer == TermResult("2025-2", "ACCEPTED", None, None, 7 + 1 + 2, 60, 1)
     seq = driver.batches[-1].last_seq
     driver.reserve("other", 1, 0, term="2026-1")
-    assert driver.decide(CloseTerm("2025-2", "operator:eva")) == ReadResult(closed.answer, seq)
+    assert driver.decide(CloseTerm("2025-2", "operator:eva", drops_meetings=True)) == ReadResult(closed.answer, seq)
 
 
 def test_a10_closing_an_unknown_term_is_refused(driver: Driver) -> None:
-    assert driver.do(CloseTerm("2025-2", "operator:registrar")).code == "UNKNOWN_TERM"
+    assert driver.do(CloseTerm("2025-2", "operator:registrar", drops_meetings=True)).code == "UNKNOWN_TERM"
 
 
 @pytest.mark.parametrize(

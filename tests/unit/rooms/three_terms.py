@@ -28,8 +28,8 @@ def three_terms():
         driver.do(Release(f"released-{term}", 1, OPERATOR, "cancelled"))
         seqs[term] = driver.batches[-1].last_seq
         if term == "old":
-            driver.do(CloseTerm(term, OPERATOR))
-    driver.do(CloseTerm("summer", OPERATOR))
+            driver.do(CloseTerm(term, OPERATOR, drops_meetings=True))
+    driver.do(CloseTerm("summer", OPERATOR, drops_meetings=True))
     types = [entry.type for batch in driver.batches for entry in batch.entries]
     assert [types.count(name) for name in ("Confirmed", "Corrected", "Released", "TermClosed")] == [6, 3, 3, 2]
     return driver, seqs

@@ -73,7 +73,7 @@ def test_closed_term_shows_the_rooms_of_its_parts(office):
     rows = ranged("Art", "Mo 8-10", room="Medium") + ranged("Art", "We 8-10", room="Large")
     office.send(rows + ranged("Law", "Mo 8-10", students=900), "--keep-rooms", "--list", "classes")
     office.advance(12)
-    office.run("term", "close", TERM, "--yes")
+    office.run("term", "close", TERM, "--drop-meetings", "--yes")
     assert results(HEADER + rows + ranged("Law", "Mo 8-10", students=900)) == [
         ("Medium", ""),
         ("Large", ""),

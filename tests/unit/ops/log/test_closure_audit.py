@@ -108,7 +108,7 @@ def test_room_that_one_term_has_renamed(campus, renaming_term, room):
 def test_export_and_tail_of_a_term(campus, run):
     closed = campus.close(YEAR)
     reopened = campus.reopen(YEAR, "2031-03-01")
-    campus.do(CloseTerm(YEAR, OPERATOR))
+    campus.do(CloseTerm(YEAR, OPERATOR, drops_meetings=True))
     options = "--term Spring --room Oak"
     assert [event["seq"] for event in json_lines(run(f"log export {options}").stdout)] == [closed, reopened]
     assert [event["seq"] for event in json_lines(run(f"log tail {options} -n 1 -o json").stdout)] == [reopened]
@@ -164,7 +164,7 @@ def test_dropped_closure_keeps_only_its_past_dates(campus, notes, ending):
     seq = campus.close("Fall")
     campus.set_log_time("2030-11-01 09:00")
     if ending == "term closed":
-        campus.do(CloseTerm("Fall", OPERATOR))
+        campus.do(CloseTerm("Fall", OPERATOR, drops_meetings=True))
     else:
         campus.send(OpenTerm, "Fall", (ELM, ASH), OPERATOR)
     assert notes("2030-10-31") == [f"Oak is closed: September 2 to December 20 (roof; Fall, seq {seq})"]

@@ -88,7 +88,7 @@ def test_quick_replay_has_the_same_csv_columns_if_only_a_skipped_term_was_correc
     [room] = driver.allocate("first", 1, 0, term="old").classrooms
     changes = (Change(1, "first", room, "B09-C01"),) if is_moved else ()
     driver.do(Correct("repair", "old", OPERATOR, "repair", ("B09-C02",), (), changes))
-    driver.do(CloseTerm("old", OPERATOR))
+    driver.do(CloseTerm("old", OPERATOR, drops_meetings=True))
     driver.allocate("second", 1, 0, term="new")
     log = store(tmp_path / "log", driver.batches)
     full, quick = (aulario("replay", log, "-o", "csv", *flag).stdout for flag in ((), ("--quick",)))

@@ -53,7 +53,7 @@ class SavedResults:
         moved = Change(1, "t1", "B01-C01", "B05-C01"), Change(1, "t1", "B01-C02", "")
         self._keep("settled", driver.do(Correct("c1", "2025-2", "operator:local", "gotera", changes=moved)))
         driver.reserve("t6", 4, 0)
-        self._keep("closed", driver.do(CloseTerm("2025-2", "operator:local")))
+        self._keep("closed", driver.do(CloseTerm("2025-2", "operator:local", drops_meetings=True)))
         log = LmdbLog.create(data_dir, NodeIdentity("campus", "a", "7f3e"))
         log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
         log.close()

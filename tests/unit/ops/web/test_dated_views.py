@@ -40,7 +40,11 @@ def test_day_view_shows_the_original_room_and_enrollment_of_past_meetings(campus
     grow(campus)
     assert (site.classes("A1", "2027-03-15"), site.classes("A2", "2027-03-15")) == ([], [("algebra", 35)])
     campus.set_log_time(TODAY)
-    for change in (lambda: None, lambda: release(campus), lambda: campus.do(CloseTerm(TERM, OPERATOR))):
+    for change in (
+        lambda: None,
+        lambda: release(campus),
+        lambda: campus.do(CloseTerm(TERM, OPERATOR, drops_meetings=True)),
+    ):
         change()
         assert (site.classes("A1", "2027-03-08"), site.classes("A2", "2027-03-08")) == ([("algebra", 15)], [])
     assert site.classes("A2", "2027-03-15") == []

@@ -32,7 +32,7 @@ MONDAYS = [
 
 def close_at(campus, time):
     campus.now = datetime.fromisoformat(time)
-    campus.do(CloseTerm(TERM, OPERATOR))
+    campus.do(CloseTerm(TERM, OPERATOR, drops_meetings=True))
 
 
 def days_in_each_view(history):
@@ -76,7 +76,7 @@ def test_every_view_ends_with_the_last_meeting_that_had_begun(time, count):
 def test_older_log_uses_its_log_time_in_the_configured_zone(zone, count):
     campus = UpgradedCampus(format_level=DIRECTORY_LEVEL)
     campus.set_log_time("2027-03-08 12:00")
-    campus.do(CloseTerm(TERM, OPERATOR))
+    campus.do(CloseTerm(TERM, OPERATOR, drops_meetings=True))
     history = campus.history()
     history.zone = ZoneInfo(zone)
     views = days_in_each_view(history)

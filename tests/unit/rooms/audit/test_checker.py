@@ -146,7 +146,7 @@ def receipts_with_forgeries(driver: Driver) -> dict[Seen, list[Seen]]:
     ids = default_catalog().ids
     driver.reserve("none", 400, 0)
     driver.reserve("held", 3, 0)
-    driver.do(CloseTerm("2025-2", "operator:ana"))
+    driver.do(CloseTerm("2025-2", "operator:ana", drops_meetings=True))
     allocation = ObservedAllocation("t1", 1, *receipt(driver, "Confirmed"), ids[:7], ids[38:40], (), 1)
     released = ObservedResult("t4", 1, *receipt(driver, "Released"), "CANCELED", "RELEASED", 1)
     other_results = [

@@ -280,7 +280,7 @@ def test_collisions_between_terms_are_found_by_date(older_campus, hours, weeks, 
     ] * bool(day)
     checker = audit_rooms(older_campus.batches)
     assert (checker.violations, checker.collisions()) == ([], expected)
-    older_campus.do(CloseTerm("short", OPERATOR))
+    older_campus.do(CloseTerm("short", OPERATOR, drops_meetings=True))
     assert audit_rooms(older_campus.batches).collisions() == []
     assert [violation.sentence for violation in check_rooms(older_campus.batches, across_terms=True)] == expected
 

@@ -176,7 +176,7 @@ class RandomUse:
         if name not in self.terms:
             self.campus.add_term(name, *dates, open_to=self.random.choice(["operators", "everyone"]))
         elif self.random.random() < 0.3:
-            self.campus.do(CloseTerm(name, OPERATOR))
+            self.campus.do(CloseTerm(name, OPERATOR, drops_meetings=True))
             del self.terms[name]
             return
         else:

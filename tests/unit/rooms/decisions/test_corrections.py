@@ -167,7 +167,7 @@ def test_refusal_names_the_term_that_the_transaction_belongs_to(driver: Driver) 
 
 
 def test_correction_in_a_closed_term_is_refused(driver: Driver) -> None:
-    driver.do(CloseTerm(TERM, ANA))
+    driver.do(CloseTerm(TERM, ANA, drops_meetings=True))
     assert refusal_of(driver, correct(("t1", "A1", "B1")))[0] == "TERM_CLOSED"
 
 

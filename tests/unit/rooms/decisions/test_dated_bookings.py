@@ -187,7 +187,7 @@ def test_overlapping_terms_share_rooms_although_their_weeks_begin_on_other_days(
     assert "in term short" in running.move("algebra", "A1", "A2", FROM_TODAY).reason
     assert "in term spring" in running.correct("short", closes=("A1",), **on("2027-04-05")).reason
     assert "(term short)" in running.set_dates(TERM, None, "2027-04-16").reason
-    running.do(CloseTerm("short", OPERATOR))
+    running.do(CloseTerm("short", OPERATOR, drops_meetings=True))
     assert isinstance(running.move("algebra", "A1", "A2", FROM_TODAY), TermChangeResult)
 
 

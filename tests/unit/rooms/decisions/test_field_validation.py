@@ -101,7 +101,7 @@ def test_term_refusal_names_the_term_and_the_available_terms() -> None:
     assert driver.do(CloseTerm("2025-22", "operator:ana")).reason == (
         "no term (semester) 2025-22 was ever opened; open terms: 2025-2, 2026-1"
     )
-    driver.do(CloseTerm("2025-2", "operator:ana"))
+    driver.do(CloseTerm("2025-2", "operator:ana", drops_meetings=True))
     assert driver.reserve("t4", 1, 0).reason == "the term (semester) 2025-2 is closed"
 
 
@@ -118,7 +118,7 @@ def test_reason_with_long_term_names_is_truncated_to_the_limit(terms: set[str]) 
         driver.reserve(f"t{number}", 1, 0, term=term)
     reason = driver.do(CloseTerm(LONG[1:], "operator:ana")).reason
     assert len(reason) <= TEXT_CHARS_MAX and reason.endswith("…")
-    driver.do(CloseTerm(sorted(terms)[0], "operator:ana"))
+    driver.do(CloseTerm(sorted(terms)[0], "operator:ana", drops_meetings=True))
     assert len(driver.reserve("again", 1, 0, term=sorted(terms)[0]).reason) <= TEXT_CHARS_MAX
 
 

@@ -245,7 +245,7 @@ def test_retry_matches_a_list_that_an_older_version_stored_sorted(driver: Driver
 )
 def test_invalid_open_term_command_is_refused_and_writes_nothing(driver: Driver, command: OpenTerm, code: str) -> None:
     driver.do(OpenTerm("o0", "2020-1", LABELLED.rooms, ANA))
-    driver.do(CloseTerm("2020-1", ANA))
+    driver.do(CloseTerm("2020-1", ANA, drops_meetings=True))
     batch_count = len(driver.batches)
     assert driver.do(command).code == code
     assert len(driver.batches) == batch_count
@@ -281,7 +281,7 @@ def test_retry_returns_the_original_room_names_after_rooms_are_renamed(driver: D
         assert driver.accept("t5") == accepted_between_renames._replace(now=("I",))
         assert driver.do(move) == correction
         driver.machine.restore(driver.machine.to_plain())
-    driver.do(CloseTerm(TERM, ANA))
+    driver.do(CloseTerm(TERM, ANA, drops_meetings=True))
     assert driver.machine.inventory.replaced_catalogs == {}
 
 

@@ -287,7 +287,7 @@ def test_a_pending_request_is_named_when_it_blocks_a_change(campus):
 
 def test_closing_the_term_ends_its_requests(campus):
     campus.ask("talk")
-    campus.do(CloseTerm(TERM, OPERATOR))
+    campus.do(CloseTerm(TERM, OPERATOR, drops_meetings=True))
     assert campus.history.pending_requests() == [] and campus.machine.inventory.holds.request_count == 0
 
 
@@ -328,7 +328,7 @@ def correction(**fields):
         Correct("change", TERM, "faculty:1", "why", closes=("S1",)),
         SetTermRules("change", TERM, "faculty:1", pending_max=99),
         SetTermDates("change", TERM, "faculty:1", last="2031-06-30"),
-        CloseTerm(TERM, "faculty:1"),
+        CloseTerm(TERM, "faculty:1", drops_meetings=True),
     ],
     ids=lambda command: type(command).__name__,
 )

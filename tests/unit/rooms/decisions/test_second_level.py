@@ -47,7 +47,7 @@ def test_every_change_records_the_primarys_local_time(campus):
     campus.reserve("imported", 1, 0, term=TERM, fit=Requirements(hours=MONDAY), accept=True, attribution=IMPORT)
     campus.set_dates(TERM, None, "2027-04-16")
     campus.now = datetime.fromisoformat("2027-03-11 00:00")
-    campus.do(CloseTerm(TERM, OPERATOR))
+    campus.do(CloseTerm(TERM, OPERATOR, drops_meetings=True))
     history = campus.history()
     moments = [history.moment(seq) for seq in range(first_seq, history.seq + 1)]
     assert moments == [NOW] * 6 + [Moment(date(2027, 3, 11), 0)]
@@ -61,7 +61,7 @@ def test_request_of_a_program_stays_in_its_short_form(campus):
 
 def test_older_event_has_its_log_time_in_the_configured_zone(old_campus):
     old_campus.set_log_time("2027-03-11 02:15")
-    old_campus.do(CloseTerm(TERM, OPERATOR))
+    old_campus.do(CloseTerm(TERM, OPERATOR, drops_meetings=True))
     history = old_campus.history()
     history.zone = ZoneInfo("America/Bogota")
     assert str(history.moment(history.seq)) == "2027-03-10 21:15"

@@ -69,7 +69,7 @@ def test_trial_term_answers_retries_but_takes_no_new_request():
     driver = cluster()
     first_result = driver.allocate("trial", 1, 0, term="trial")
     import_rooms(driver, "2031-1")
-    driver.do(CloseTerm("2031-1", OPERATOR))
+    driver.do(CloseTerm("2031-1", OPERATOR, drops_meetings=True))
     assert driver.reserve("trial", 1, 0, term="trial") == first_result
     assert refusal(driver, "trial") == "term trial has only sample rooms; import its rooms with `aulario term open`"
 
@@ -80,7 +80,7 @@ def test_request_opens_no_term_that_resembles_another(name, is_closed):
     driver = cluster(LABELLED)
     driver.allocate("first", 1, 0, term="Fall-2031-1")
     if is_closed:
-        driver.do(CloseTerm("Fall-2031-1", OPERATOR))
+        driver.do(CloseTerm("Fall-2031-1", OPERATOR, drops_meetings=True))
     assert "use Fall-2031-1" in refusal(driver, name)
     assert isinstance(ask(driver, "Fall-2031-2"), Proposal)
 

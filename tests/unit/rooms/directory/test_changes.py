@@ -157,7 +157,7 @@ def test_added_faculty_is_registered_under_its_name_and_counts_toward_the_quota(
 
 def test_closed_term_cannot_be_chosen_or_imported(office):
     office.book("t")
-    office.do(CloseTerm(TERM, "operator:ana"))
+    office.do(CloseTerm(TERM, "operator:ana", drops_meetings=True))
     assert office.change(CurrentTermChosen(TERM)) == office.change(ImportStarted("i", TERM, (1,))) == "TERM_CLOSED"
 
 

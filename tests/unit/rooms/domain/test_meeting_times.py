@@ -166,7 +166,7 @@ def test_move_into_a_room_that_is_taken_at_those_hours_is_refused(driver: Driver
 
 def test_term_close_counts_a_shared_room_once_per_allocation(driver: Driver) -> None:
     assert isinstance(driver.reserve("t3", 1, 0), Proposal)
-    assert driver.do(CloseTerm(TERM, ANA))[4:] == (2, 0, 1)
+    assert driver.do(CloseTerm(TERM, ANA, drops_meetings=True))[4:] == (2, 0, 1)
 
 
 def test_all_week_denial_mentions_rooms_that_were_free_part_of_the_time(driver: Driver) -> None:

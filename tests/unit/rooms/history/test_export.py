@@ -29,7 +29,7 @@ def lines() -> list[dict[str, object]]:
     driver.now_us += 60_000_000
     driver.expire()
     driver.do(Release(TRANSACTION, 3, "operator:registrar", "roof"))
-    driver.do(CloseTerm("2025-2", "operator:registrar"))
+    driver.do(CloseTerm("2025-2", "operator:registrar", drops_meetings=True))
     exporter = EventExporter()
     return [json.loads(json.dumps(line)) for batch in driver.batches for line in exporter.export_batch(batch)]
 

@@ -68,7 +68,7 @@ def test_faculty_cannot_import_into_an_ended_term_whose_past_is_locked(office):
 
 def test_closed_term_is_not_offered_for_the_whole_term(office):
     office.advance(11)
-    office.run("term", "close", TERM, "--yes")
+    office.run("term", "close", TERM, "--drop-meetings", "--yes")
     refused = send(HEADER + ART, "--term", TERM)
     assert (refused.status, "closed" in refused.stderr, "--whole-term" in refused.stderr) == (1, True, False)
 

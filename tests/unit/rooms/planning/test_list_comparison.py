@@ -382,7 +382,7 @@ def test_request_without_meeting_times_can_be_missing():
 
 
 def test_row_for_a_closed_term_gets_the_real_reason(registrar):
-    registrar.driver.do(CloseTerm(TERM, OPERATOR))
+    registrar.driver.do(CloseTerm(TERM, OPERATOR, drops_meetings=True))
     registrar.preview("Art,A,35,Mo 8-10,")
     assert "is closed" in registrar.report.rows[0].reason
 

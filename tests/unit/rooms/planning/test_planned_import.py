@@ -118,7 +118,7 @@ def test_assigned_count_excludes_released_rooms_and_refused_requests(capsys):
     send(driver, requests[0])
     driver.do(Release(requests[0].transaction_id, 1, "operator:ana", "canceled"))
     assert preview_of(driver, requests).assigned_count == 1
-    driver.do(CloseTerm(TERM, "operator:ana"))
+    driver.do(CloseTerm(TERM, "operator:ana", drops_meetings=True))
     print_plan_of(preview_of(driver, requests))
     printed = capsys.readouterr().out
     assert printed.startswith("No section gets a room.\n") and "is closed" in printed

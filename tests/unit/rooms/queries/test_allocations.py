@@ -91,7 +91,7 @@ def test_ended_allocation_records_the_time_actor_and_reason(driver: Driver) -> N
     assert (first.state, first.ended) == (CONFIRMED, None)
     assert (second.state, second.ended_by, second.reason) == (RELEASED, "operator:ana", "the roof leaks")
     assert second.ended == driver.batches[-2].ts_us > second.confirmed
-    driver.do(CloseTerm("2025-2", "operator:eva"))
+    driver.do(CloseTerm("2025-2", "operator:eva", drops_meetings=True))
     allocations = allocation_history(driver)
     assert [(allocation.state, allocation.ended_by) for allocation in allocations.all()] == [
         (CLOSED, "operator:eva"),

@@ -129,7 +129,7 @@ def test_lifecycle_records_how_and_when_the_request_ended(driver: Driver) -> Non
     assert by_id["back"].ended is not None and by_id["back"].ended.reason == "the roof leaks"
     assert (by_id["none"].answered, by_id["none"].deadline_us, by_id["none"].classrooms) == (None, None, ())
     assert by_id["late"].answered is not None and by_id["late"].answered.ts_us == driver.now_us
-    driver.do(CloseTerm("2025-2", "operator:eva"))
+    driver.do(CloseTerm("2025-2", "operator:eva", drops_meetings=True))
     closed = {
         lifecycle.transaction_id: lifecycle for lifecycle in RequestQuery(history_of(driver)).search(results=[CLOSED])
     }
@@ -189,7 +189,7 @@ def test_explanations_of_1000_random_requests_agree_with_a_replay() -> None:
                 driver.do(Release(name, 1, "faculty:1", ""))
         driver.now_us += random.choice([1_000, HOLD_MS * 1_000])
         if number % 10 == 9:
-            driver.do(CloseTerm(f"term-{number // 10}", "operator:ana"))
+            driver.do(CloseTerm(f"term-{number // 10}", "operator:ana", drops_meetings=True))
     history = history_of(driver)
     requests, codes = RequestQuery(history), set()
     state = driver.machine.fresh()

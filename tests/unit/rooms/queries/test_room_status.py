@@ -68,7 +68,7 @@ def test_reallocated_room_lists_both_assignments_in_order(driver: Driver) -> Non
     assert query.history("nowhere") == []
     assert query.rooms("2025-2")[0] == RoomState(CATALOG.rooms[0], TAKEN, second)
     assert query.rooms("2025-2", second)[0].state == HELD
-    driver.do(CloseTerm("2025-2", "operator:eva"))
+    driver.do(CloseTerm("2025-2", "operator:eva", drops_meetings=True))
     assert {status.state for status in RoomStatusQuery(history_of(driver)).rooms("2025-2")} == {CLOSED}
 
 

@@ -78,7 +78,7 @@ def test_remedies_reflect_the_current_state(is_closed):
     driver.do(Release("Math", 1, ANA, "canceled"))
     assert shortfall(driver).remedies == [Remedy(RemedyKind.ASK_AGAIN, ["A2"])]
     if is_closed:
-        driver.do(CloseTerm(TERM, ANA))
+        driver.do(CloseTerm(TERM, ANA, drops_meetings=True))
     else:
         ask(driver, "again", REQUIREMENTS)
     assert not shortfall(driver).remedies

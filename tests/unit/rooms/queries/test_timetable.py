@@ -28,7 +28,7 @@ def history() -> RequestHistory:
         "t2", 1, 0, program="Física", fit=Requirements(40, hours=parse_meeting_times(["MO 10:00-24:00"]), group="02")
     )
     driver.allocate("t3", 1, 0, program="Arte", program_id=2, fit=Requirements(90))
-    driver.do(CloseTerm(TERM, "operator:ana"))
+    driver.do(CloseTerm(TERM, "operator:ana", drops_meetings=True))
     return RequestHistory.of(driver.batches)
 
 

@@ -147,7 +147,7 @@ def test_nothing_is_pending_after_the_term_or_once_it_is_closed():
     assert kinds(campus) == [("Algebra", "no_room")]
     overview = overview_of(campus.history, TERM, date(2027, 1, 5))
     assert (overview.pending, overview.day.day) == (((), ()), FALL.last)
-    campus.do(CloseTerm(TERM, ANA))
+    campus.do(CloseTerm(TERM, ANA, drops_meetings=True))
     assert pending(campus) == ((), ())
 
 

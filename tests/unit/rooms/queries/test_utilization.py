@@ -60,7 +60,7 @@ def test_utilization_counts_only_opening_hours_and_known_enrollments(driver: Dri
 def test_closing_a_term_does_not_change_its_utilization(driver: Driver) -> None:
     driver.allocate("t1", 1, 0, fit=Requirements(30))
     usage_before = utilization_of(driver).overall()
-    driver.do(CloseTerm(TERM, "operator:ana"))
+    driver.do(CloseTerm(TERM, "operator:ana", drops_meetings=True))
     assert utilization_of(driver).overall() == usage_before == Utilization(5, 3_000, 600, 600, 30 / 40)
 
 

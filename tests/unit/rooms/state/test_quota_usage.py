@@ -86,7 +86,7 @@ def test_closing_a_term_frees_its_term_and_transaction_quota() -> None:
     driver = driver_with_quotas(open_terms_max=9, transactions_max=30)
     opened_count = count_until_refused(driver, lambda n: {"term": f"junk {n}"})
     driver.reserve("held to the end", 1, 0, term="junk 0")
-    assert driver.do(CloseTerm("junk 0", "operator:registrar")).status == "ACCEPTED"
+    assert driver.do(CloseTerm("junk 0", "operator:registrar", drops_meetings=True)).status == "ACCEPTED"
     faculty, program = driver.machine.inventory.shares.used_by(1, 1)
     assert (faculty.open_terms, faculty.transactions, faculty.held) == (opened_count - 1, opened_count - 1, 0)
     assert (program.open_terms, program.terms_ever) == (opened_count - 1, opened_count)
@@ -107,7 +107,7 @@ def test_quota_usage_is_rebuilt_by_a_replay() -> None:
         driver.reserve(f"t{number}", 100, 0, faculty_id=number % 3, term=f"term {number % 2}", program_id=number % 2)
         if number % 4 == 0:
             driver.reject(f"t{number}", number % 3)
-    driver.do(CloseTerm("term 1", "operator:registrar"))
+    driver.do(CloseTerm("term 1", "operator:registrar", drops_meetings=True))
     *_, replayed = replays(driver.machine, driver.batches)
     assert replayed.inventory.shares.to_plain() == driver.machine.inventory.shares.to_plain()
 
@@ -167,7 +167,7 @@ def test_programs_count_only_while_they_have_a_request_in_an_open_term() -> None
         True,
         False,
     ]
-    driver.do(CloseTerm("A", "operator:registrar"))
+    driver.do(CloseTerm("A", "operator:registrar", drops_meetings=True))
     assert (1, 2) not in driver.machine.inventory.shares.pairs, "an idle program keeps only its name"
     driver.machine.restore(driver.machine.to_plain())
     assert [is_admitted(program, "B") for program in (3, 2)] == [True, False], "program 1 is still in B"

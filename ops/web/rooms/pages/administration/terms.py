@@ -13,10 +13,16 @@ from starlette.responses import RedirectResponse, Response
 from es.name_validation import clean_text
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.messages import DirectoryRequest, Res
-from ops.config.time_zone import today
+from ops.config.time_zone import current_moment, today
 from ops.errors import OperationError
 from ops.services.errors import InvalidInput
-from ops.services.terms.lifecycle import describe_year_losses, plan_closing, plan_current_term
+from ops.services.terms.lifecycle import (
+    describe_year_losses,
+    is_refused_by_earlier_release,
+    plan_closing,
+    plan_current_term,
+    preview_losses,
+)
 from ops.services.terms.name_conflicts import room_name_warnings
 from ops.services.terms.term_rules import status_of
 from ops.services.terms.term_warnings import term_warnings
@@ -40,7 +46,7 @@ from ops.web.views.localization import (
     redirect_with_refusal,
 )
 from ops.web.views.room_map import RoomMapBuilder
-from projections.rooms.commands import ACCEPTED
+from projections.rooms.commands import ACCEPTED, MEETINGS_AHEAD
 from projections.rooms.queries.import_index import ImportIndex
 from projections.rooms.queries.years import is_year
 
@@ -117,6 +123,7 @@ def build_routes(
             "rooms/close_term.html",
             term=term,
             losses=describe_year_losses(follower.history, name, today(), translations_for(request)),
+            dropped=preview_losses(follower.history, name, current_moment()),
             groups=len(follower.room_status.timed_requests(name)),
             id=request.query_params.get("id") or str(uuid4()),
             is_wrong="mal" in request.query_params,
@@ -130,8 +137,12 @@ def build_routes(
         if typed_name != name:
             return RedirectResponse(str(url.include_query_params(mal=1)), 303)
         action = PageAction(request, "closed a term", term=name)
-        plan = plan_closing(action.person.actor, name, str(form.get("id", "")))
+        plan = plan_closing(action.person.actor, name, str(form.get("id", "")), drops_meetings="cancela" in form)
         answer = await action.send(sender, plan.command, plan.role)
+        if isinstance(answer, Res) and is_refused_by_earlier_release(answer):
+            return RedirectResponse(str(url.include_query_params(rechazo="EARLIER_RELEASE")), 303)
+        if isinstance(answer, Res) and answer.code == MEETINGS_AHEAD:
+            answer = answer._replace(reason=None)  # it names the command's option, and the page has a checkbox
         if answer is None or isinstance(answer, Res):
             return redirect_with_refusal(str(url), answer, translations_for(request))
         return RedirectResponse(PATH, 303)

@@ -20,7 +20,7 @@ ENDPOINTS = {"a": "tcp://127.0.0.1:5555", "b": "tcp://127.0.0.1:5565"}
 SOL = Reserve("t1", 3, "Ingeniería", 1, "Sistemas", "2026-1", 2, 1)
 ACK = Answer("t1", None, True)
 LIB = ReleaseRequest("t1", 3, "the roof leaks")
-CIE = CloseRequest("q1", "2026-1")
+CIE = CloseRequest("q1", "2026-1", drops_meetings=True)
 
 
 class SimulatedFrontend:

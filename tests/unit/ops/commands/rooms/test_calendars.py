@@ -188,7 +188,7 @@ def test_a_feed_continues_into_the_next_term():
     )  # not yet accepted
     campus.accept("next")
     assert len(events_of(render_dated_calendar(select_feed_sections(campus.history, "room", "A-1")))) == 14
-    campus.do(CloseTerm(TERM, ANA))
+    campus.do(CloseTerm(TERM, ANA, drops_meetings=True))
     assert displayed_meetings(
         events_of(render_dated_calendar(select_feed_sections(campus.history, "room", "A-1")))
     ) == [("01-12 13", "A-1")]

@@ -20,7 +20,7 @@ def run(tmp_path_factory):
     campus.begin_epoch()
     campus.book("Algebra", *MO_WE)
     campus.set_log_time("2027-01-15")
-    campus.do(CloseTerm(TERM, ANA))
+    campus.do(CloseTerm(TERM, ANA, drops_meetings=True))
     data_dir = tmp_path_factory.mktemp("closed")
     with closing(LmdbLog.create(data_dir, NodeIdentity("campus", "a", "a1"))) as log:
         log.write(LogWrite(campus.batches, commit_seq=campus.batches[-1].last_seq))

@@ -121,7 +121,7 @@ def test_explain_room_names_the_current_holder_including_joined_rooms_and_other_
     driver.do(OpenTerm("rename", "2025-2", rooms_with("Z7"), "operator:ana", (("A7", "Z7"),)))
     driver.do(OpenTerm("summer", "2026-1", rooms_with("A7"), "operator:ana"))
     driver.allocate("t3", 1, 0, term="2026-1", program_id=3, program="Summer")
-    driver.do(CloseTerm("2026-1", "operator:ana"))
+    driver.do(CloseTerm("2026-1", "operator:ana", drops_meetings=True))
     log = LmdbLog.create(tmp_path, NodeIdentity("test", "a", "a1"))
     log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
     log.close()

@@ -336,6 +336,6 @@ def test_unknown_import_and_closed_term_are_refused(campus):
         plan(campus)
     with campus.acting_as(IMPORT):
         release(campus, "algebra")
-    campus.do(CloseTerm(TERM, OPERATOR))
+    campus.do(CloseTerm(TERM, OPERATOR, drops_meetings=True))
     with pytest.raises(UndoRefused, match="was closed"):
         plan(campus)

@@ -56,7 +56,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Path:
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     driver.allocate("t1", 7, 2)
-    driver.do(CloseTerm("2025-2", "operator:ana"))
+    driver.do(CloseTerm("2025-2", "operator:ana", drops_meetings=True))
     driver.allocate("t3", 3, 61, term="2026-1")
     driver.allocate("t4", 1, 0, term="2026-1", faculty_id=2)
     behind = len(driver.batches)
@@ -338,7 +338,7 @@ def unanswered_command(cluster: Path, *command: object) -> Iterator[subprocess.P
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP], ids=["Ctrl-C", "SIGTERM", "SIGHUP"])
 @pytest.mark.parametrize(
     "command",
-    [("release", "t3", "--faculty", "1", "--reason", "it's over"), ("term", "close", "2026-1")],
+    [("release", "t3", "--faculty", "1", "--reason", "it's over"), ("term", "close", "2026-1", "--yes")],
     ids=["release", "close"],
 )
 def test_an_interrupted_command_prints_how_to_repeat_it(cluster: Path, command: tuple[str, ...], number: int) -> None:
@@ -351,12 +351,12 @@ def test_an_interrupted_command_prints_how_to_repeat_it(cluster: Path, command: 
 
 
 def test_interrupted_term_close_prints_a_json_result(cluster: Path) -> None:
-    with unanswered_command(cluster, "term", "close", "2026-1", "-o", "json") as process:
+    with unanswered_command(cluster, "term", "close", "2026-1", "--yes", "-o", "json") as process:
         process.send_signal(signal.SIGINT)
         out, _ = process.communicate(timeout=WITHIN_S)
     [reply] = json_lines(out)
     assert (process.returncode, reply["tipo"], reply["status"], reply["semester"]) == (130, "RES", "UNKNOWN", "2026-1")
-    assert reply["again"] == f"aulario term close 2026-1 --dir {cluster}"
+    assert reply["again"] == f"aulario term close 2026-1 --yes --dir {cluster}"
 
 
 def close_term_on_fake_server(cluster: Path, term: str) -> subprocess.CompletedProcess[str]:
@@ -375,7 +375,9 @@ def close_term_on_fake_server(cluster: Path, term: str) -> subprocess.CompletedP
     server = threading.Thread(target=answer)
     server.start()
     try:
-        return aulario("term", "close", term, "--dir", cluster, "-o", "json", environ={"AULARIO_SECURITY": "none"})
+        return aulario(
+            "term", "close", term, "--yes", "--dir", cluster, "-o", "json", environ={"AULARIO_SECURITY": "none"}
+        )
     finally:
         server.join()
         router.close()

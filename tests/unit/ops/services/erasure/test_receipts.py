@@ -41,7 +41,7 @@ def campus():
 
 @pytest.fixture
 def receipts(campus):
-    closed = campus.do(CloseTerm(TERM, OPERATOR))
+    closed = campus.do(CloseTerm(TERM, OPERATOR, drops_meetings=True))
     counts = closed.classrooms, closed.labs, closed.holds
     epoch = campus.batches[-1].epoch
     moves = (Change(1, "botany", "A1", "A2"),)

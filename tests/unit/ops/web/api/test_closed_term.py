@@ -27,7 +27,7 @@ def get(request, tmp_path, monkeypatch):
     campus = FallCampus(40)
     campus.book("Algebra", *MO_WE)
     campus.set_log_time(getattr(request, "param", "2027-01-15"))
-    campus.do(CloseTerm(TERM, ANA))
+    campus.do(CloseTerm(TERM, ANA, drops_meetings=True))
     config = single_host_config(tmp_path, cluster_id="campus", faculties=1)
     api = ApiContext(config, tmp_path, LogFollower(config))
     for batch in campus.batches:

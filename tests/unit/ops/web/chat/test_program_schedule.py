@@ -71,7 +71,7 @@ def test_schedule_follows_allocations_corrections_and_releases(
     assert now("Sistemas") == [("All week", [("", "A2 A4, 203 (Ciencias)", "")])]
     driver.do(Release("t1", 1, "faculty:1", ""))
     assert now("Sistemas") == []
-    driver.do(CloseTerm(TERM, ANA))
+    driver.do(CloseTerm(TERM, ANA, drops_meetings=True))
     assert now("Sistemas") == []
 
 
@@ -148,7 +148,7 @@ def test_each_change_is_announced_in_the_readers_language(
     assert announcements() == {"Sistemas": "Sistemas 01 no longer has A4, Mon 8:00–9:50"}
     driver.allocate("t4", 1, 0, term="2026-1", fit=Requirements(group="Algebra 01"))
     assert announcements() == {"Sistemas": "In term 2026-1:\nAlgebra 01 has A1, all week"}
-    driver.do(CloseTerm("2026-1", ANA))
+    driver.do(CloseTerm("2026-1", ANA, drops_meetings=True))
     assert announcements() == {"Avisos": "Term 2026-1 is over."}
 
     asyncio.run(announcer._fill_translation_cache())  # as after a start

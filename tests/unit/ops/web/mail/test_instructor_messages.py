@@ -121,7 +121,7 @@ def test_cancellation_reaches_the_faculty_and_the_other_instructor(campus):
 
 
 def test_notice_of_a_closed_term_links_to_a_page_that_instructors_can_open(campus):
-    campus.run(CloseTerm(TERM, OPERATOR))
+    campus.run(CloseTerm(TERM, OPERATOR, drops_meetings=True))
     assert f"{CONFIG.url}/mi-semana\n" in mail_of(campus)[TOM].body
 
 

@@ -86,7 +86,7 @@ def expire(campus):
     [
         (lambda campus: campus.answer(False, reason="exams"), "rejected", "was rejected.\nReason: exams"),
         (lambda campus: campus.correct(closes=("Ceiba",)), "rejected", "the room is closed.\nYou can request"),
-        (lambda campus: campus.run(CloseTerm(TERM, OPERATOR)), "rejected", "The term was closed"),
+        (lambda campus: campus.run(CloseTerm(TERM, OPERATOR, drops_meetings=True)), "rejected", "The term was closed"),
         (expire, "expired", "Nobody answered"),
     ],
 )
@@ -180,7 +180,7 @@ def test_faculty_hears_of_an_enrollment_a_cancelled_meeting_and_a_release(campus
 def test_closing_a_term_is_news_only_before_the_last_meeting(campus, time, recipients):
     campus.book_course()
     campus.set_log_time(time)
-    campus.run(CloseTerm(TERM, OPERATOR))
+    campus.run(CloseTerm(TERM, OPERATOR, drops_meetings=True))
     assert list(campus.mail()) == recipients
 
 
@@ -229,7 +229,7 @@ def test_later_events_do_not_change_the_messages_of_a_range(campus):
     assert mail[FACULTY].subject == "Updates on 2 room bookings"
     campus.answer(False, reason="exams")
     campus.move(room="Nogal", to="Booth")
-    campus.run(CloseTerm(TERM, OPERATOR))
+    campus.run(CloseTerm(TERM, OPERATOR, drops_meetings=True))
     assert draft_messages(RequestHistory.of(campus.batches), CONFIG, 1, campus.sent_seq) == mail
 
 

@@ -46,7 +46,7 @@ def test_replacement_names_both_times_even_after_the_term_has_closed():
     registrar, seq = start(f"Physics,500,Mo 8-10,{ANA}")
     registrar.send(f"Physics,80,We 8-10,{ANA}", HEADER)
     last_seq = registrar.seq
-    registrar.driver.do(CloseTerm(TERM, OPERATOR))
+    registrar.driver.do(CloseTerm(TERM, OPERATOR, drops_meetings=True))
     body = mail_after(registrar, seq, last_seq)[ANA].body
     assert all(text in body for text in ("When: Wed", "Where: large", "Previously: Mon"))
 

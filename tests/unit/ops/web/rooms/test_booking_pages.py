@@ -180,7 +180,9 @@ def test_panel_shows_the_meeting_and_its_history(campus, site):
     assert "This and all later" not in site.text(panel(campus, "2027-04-05"))
 
 
-@pytest.mark.parametrize("ending", [Release("course", 1, OPERATOR, "ended", since=TODAY), CloseTerm(TERM, OPERATOR)])
+@pytest.mark.parametrize(
+    "ending", [Release("course", 1, OPERATOR, "ended", since=TODAY), CloseTerm(TERM, OPERATOR, drops_meetings=True)]
+)
 def test_panel_of_an_ended_booking_shows_past_meetings_and_offers_no_change(campus, site, ending):
     campus.set_log_time(TODAY)
     campus.do(ending)

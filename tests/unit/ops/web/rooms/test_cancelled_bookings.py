@@ -16,7 +16,7 @@ from tests.unit.rooms.spring_campus import OPERATOR, TERM, SpringCampus
 SEQUELS = {
     "nothing": lambda campus: None,
     "release": lambda campus: campus.do(Release("course", 1, OPERATOR, "later")),
-    "close": lambda campus: campus.do(CloseTerm(TERM, OPERATOR)),
+    "close": lambda campus: campus.do(CloseTerm(TERM, OPERATOR, drops_meetings=True)),
     "undo": lambda campus: campus.undo(),
 }
 

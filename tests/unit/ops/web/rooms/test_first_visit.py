@@ -86,7 +86,7 @@ def test_many_single_requests_count_as_the_courses_of_their_own_term(campus, sit
 
 def test_closed_term_has_no_steps(campus, site):
     campus.book("trial")
-    campus.do(CloseTerm(TERM, OPERATOR))
+    campus.do(CloseTerm(TERM, OPERATOR, drops_meetings=True))
     assert remaining_steps(site) == []
 
 

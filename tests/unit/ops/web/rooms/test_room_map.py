@@ -29,5 +29,5 @@ def test_default_term_is_the_configured_term_until_it_is_closed(tmp_path: Path) 
     driver.allocate("new", 1, 0, term="2026-1")
     driver.allocate("next", 1, 0, term="2026-2")
     assert default_term() == "2026-1"
-    driver.do(CloseTerm("2026-1", "operator:ana"))
+    driver.do(CloseTerm("2026-1", "operator:ana", drops_meetings=True))
     assert default_term() == "2026-2"

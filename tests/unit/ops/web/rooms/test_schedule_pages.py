@@ -144,7 +144,7 @@ def test_past_times_closed_terms_and_readers_get_no_booking_links(campus, site):
     assert offered_times(site, f"/aulas?fecha={MONDAY}", "A2") == []
     site.headers["cookie"] = operator
     campus.set_log_time(TODAY)
-    campus.do(CloseTerm(TERM, OPERATOR))
+    campus.do(CloseTerm(TERM, OPERATOR, drops_meetings=True))
     assert offered_times(site, f"/aulas?fecha={MONDAY}", "A2") == []
     assert list(entries(site, "/aulas?fecha=2027-03-08")) == ["A1"]
 
@@ -154,7 +154,7 @@ def test_grid_says_that_its_term_is_closed(campus, site, query):
     campus.book("other", term="undated")
     assert "is closed" not in site.text(f"/aulas?periodo={query}")
     for term in (TERM, "undated"):
-        campus.do(CloseTerm(term, OPERATOR))
+        campus.do(CloseTerm(term, OPERATOR, drops_meetings=True))
     assert "is closed." in site.text(f"/aulas?periodo={query}")
 
 
