@@ -20,7 +20,7 @@ EXPECTED = {
     "tour", "sim", "report", "replay", "prometheus", "allocations", "explain", "release", "term list", "term close",
     "term dates", "term use", "term zone", "upgrade finish",
     "room check", "room close", "room move", "room reopen", "room swap", "room list", "room use", "room week",
-    "room undo",
+    "room undo", "room edit",
     "program list", "term open", "today", "dismiss", "settle", "change", "import", "undo-import",
     "term between",
     "term rules", "approve", "reject", "people add", "people list", "people remove", "people unbind",

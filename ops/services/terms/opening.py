@@ -82,9 +82,12 @@ def _describe_changes(
     history: RequestHistory, term: str, catalog: Catalog, new_ids: Mapping[str, str], translate: Translations
 ) -> dict[str, list[str]]:
     """Return the lines of each kind of change, by its key in the translation table `terms`."""
-    old = {new_ids.get(room.id, room.id): room for room in history.terms[term].catalog.current_rooms}
+    old = {}
+    for room in history.terms[term].catalog.current_rooms:
+        old[new_ids.get(room.id, room.id)] = room._replace(parts=tuple(new_ids.get(part, part) for part in room.parts))
     new = {room.id: room for room in catalog.current_rooms}
-    differences = {name: "; ".join(_differences(old[name], new[name], translate)) for name in new if name in old}
+    kept_names = [name for name in new if name in old]
+    differences = {name: "; ".join(describe_differences(old[name], new[name], translate)) for name in kept_names}
     changes = {
         "renamed": [f"{old_id} → {new_id}" for old_id, new_id in new_ids.items()],
         "new": [name for name in new if name not in old],
@@ -101,7 +104,7 @@ def _occupied_rooms(history: RequestHistory, term: str, new: Catalog, new_ids: M
         yield f"{room}: {', '.join(history.booking_by_number(number).name for number in numbers)}"
 
 
-def _differences(old: Room, new: Room, translate: Translations) -> Iterator[str]:
+def describe_differences(old: Room, new: Room, translate: Translations) -> Iterator[str]:
     def values(room: Room) -> dict[str, object]:
         return {
             "lists.holds.type": translate(f"lists.holds.{room.kind}"),

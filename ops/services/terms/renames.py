@@ -1,14 +1,18 @@
-"""Check a term's new room list against the overlapping terms, and rename its rooms in those too."""
+"""Check a term's new room list against the other terms, and rename its rooms in those too."""
 
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
+from es.name_validation import is_name
 from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.configured_machine import configured_calendars
 from nodes.rooms.wire.messages import OpenRequest
+from ops.config.time_zone import today
+from ops.errors import REFUSED
 from ops.services.bookings.correction_effects import apply_command
+from ops.services.errors import InvalidInput
 from ops.services.plans import CommandPlan
 from ops.services.terms.name_conflicts import TwoRoomNames, added_conflicts, term_in_words
 from ops.services.terms.opening import TermRoomList
@@ -23,11 +27,14 @@ from ops.services.terms.room_names import (
     rooms_by_name,
     rooms_only_in,
 )
-from ops.text.translations import Translations
+from ops.text.translations import Translations, get_translations
 from projections.rooms.commands import OpenTerm, Result
-from projections.rooms.domain.catalog import Catalog
-from projections.rooms.domain.name_matching import guess_renamed_rooms
+from projections.rooms.domain.catalog import Catalog, CatalogInvalid
+from projections.rooms.domain.name_matching import find_renamed_rooms, guess_renamed_rooms, normalize_name
+from projections.rooms.domain.years import YEAR_LENGTH
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.term_order import upcoming_terms, upcoming_years
+from projections.rooms.queries.years import is_year
 
 
 class RenameStep(NamedTuple):
@@ -51,48 +58,74 @@ class RefusedStep(NamedTuple):
     refusal: Result
 
 
+class RoomNameTaken(InvalidInput):
+    """A room cannot get a name, because another room of `term` has it."""
+
+    def __init__(self, term: RoomsOfTerm, room: str, new_name: str, other_room: str) -> None:
+        super().__init__("name", "room_names.taken", {"room": room, "name": new_name, "other": other_room}, REFUSED)
+        self.term = term
+
+    def text(self, translate: Translations | None = None, name_field: Callable[[str], str] = str) -> str:
+        for_command = translate is None
+        translate = translate or get_translations("en")
+        return translate(self.key, **self.values, term=term_in_words(self.term, translate, for_command=for_command))
+
+
 class RoomListChange:
-    """A term's new room list, compared with the lists of the terms that overlap it."""
+    """A term's new room list, compared with the lists of the other terms."""
 
     def __init__(self, history: RequestHistory, config: ClusterConfig, rooms: TermRoomList) -> None:
+        self._history = history
         self._rooms = rooms
         names = RoomNames.of(history)
         # A closed term gets no dates here, so that the primary reports its refusal.
         first_dates = None if rooms.term in history.terms else configured_calendars(config).get(rooms.term)
         self._old_term = names.terms.get(rooms.term, RoomsOfTerm(rooms.term, rooms.catalog, first_dates))
         self._term = self._old_term._replace(catalog=rooms.catalog)
-        self._before = names.with_renames(self._find_renames(names))
+        self._other_terms = _terms_sharing_names(history, config, names, self._term)
+        self._new_names = self._find_certain_renames()
+        self._before = names.with_renames(self._find_renames())
         self._after = self._before.with_terms(self._term)
 
-    def _find_renames(self, names: RoomNames) -> list[Rename]:
+    def _find_certain_renames(self) -> dict[str, str]:
+        """Return the renames that the operator has confirmed, or that only add or drop the building's name."""
+        listed = rooms_by_name(self._term.catalog)
+        new_names = {old: new for old, new in self._rooms.renamed if old != new and new in listed and old not in listed}
+        if self._old_term.catalog.is_sample:
+            return new_names
+        return find_renamed_rooms(self._old_term.catalog, self._term.catalog, self._rooms.renamed) | new_names
+
+    def _find_renames(self) -> list[Rename]:
         renames = {
             rename.room.id: rename for rename in find_evident_renames(self._old_term.catalog, self._term.catalog)
         }
         # Only another term may have the old name, as when this one is new, or was renamed alone.
-        lists = [rooms_by_name(term.catalog) for term in (self._old_term, *names.linked(self._term))]
-        for old_name, new_name in self._rooms.renamed:
+        lists = [rooms_by_name(term.catalog) for term in (self._old_term, *self._other_terms)]
+        for old_name, new_name in self._new_names.items():
             if room := next((rooms[old_name] for rooms in lists if old_name in rooms), None):
                 renames[old_name] = Rename(room, new_name)
         return list(renames.values())
 
-    def added_conflicts(self) -> list[NameConflict]:
-        """Return the pairs of names that the list would add if no other term were changed."""
-        return list(added_conflicts(self._before, self._after, [self._term.name]))
-
     def plan(self, *, all_terms: bool) -> tuple[TermRoomList, list[RenameStep]]:
-        """Return this term's list, and the renames in other terms. Raises TwoRoomNames.
+        """Return this term's list, and the renames in other terms. Raises InvalidInput.
 
-        Send the renames first: until this term has its list, a repeated attempt still sees what the list renames.
+        With `all_terms`, the other terms also get the list's names for the rooms that they already name differently.
         """
-        if not all_terms and not self.added_conflicts():
-            return self._rooms, []
-        steps = self.other_steps()
+        _check_names_are_free(self._old_term, dict(self._rooms.renamed))
+        steps = self._other_steps(all_terms=all_terms)
+        if conflicts := self._added_conflicts(steps):
+            if all_terms:
+                raise TwoRoomNames(conflicts[0])
+            self.plan(all_terms=True)  # raises the error for a conflict that the option would not resolve
+            raise TwoRoomNames(conflicts[0], "room_names.rename_everywhere")
+        return self._own_rooms(all_terms=all_terms), steps
+
+    def _added_conflicts(self, steps: Iterable[RenameStep]) -> list[NameConflict]:
         changed_terms = {step.term.name: step.term for step in steps} | {self._term.name: self._term}
-        for conflict in added_conflicts(self._before, self._before.with_terms(*changed_terms.values()), changed_terms):
-            raise TwoRoomNames(conflict)
-        if not all_terms:
-            raise TwoRoomNames(self.added_conflicts()[0], "room_names.rename_everywhere")
-        return self._own_rooms(), steps
+        return list(added_conflicts(self._before, self._before.with_terms(*changed_terms.values()), changed_terms))
+
+    def added_conflicts(self) -> list[NameConflict]:
+        return self._added_conflicts(self._other_steps(all_terms=False))
 
     def possible_renames(self) -> dict[str, str]:
         """Guess the new names of the rooms that the list removes, but that an overlapping term still has."""
@@ -104,23 +137,73 @@ class RoomListChange:
         for term in self._before.overlapping(self._term):
             other_names.update(rooms_by_name(term.catalog))
         shared_names = [room.id for room in rooms_only_in(old, new) if room.id in other_names]
-        return guess_renamed_rooms(old, new, dict(self._own_rooms().renamed), shared_names)
+        return guess_renamed_rooms(old, new, dict(self._own_rooms(all_terms=True).renamed), shared_names)
 
-    def _own_rooms(self) -> TermRoomList:
-        """Return this term's list with all known renames, so that its rooms keep their bookings and closures."""
-        old = self._old_term.catalog
-        new_names = _new_names(self._after.matches(old, self._term.catalog)) | dict(self._rooms.renamed)
-        new_names = _new_joined_names(old, self._term.catalog, new_names) | new_names
+    def _own_rooms(self, *, all_terms: bool) -> TermRoomList:
+        """Return this term's list with all its renames, so that its rooms keep their bookings and closures."""
+        new_names = self._names_for(self._old_term.catalog, all_terms=all_terms) | self._new_names
         return self._rooms._replace(renamed=tuple(new_names.items()))
 
-    def other_steps(self) -> list[RenameStep]:
-        """Return the renames that give the linked terms the names in the list."""
+    def _other_steps(self, *, all_terms: bool) -> list[RenameStep]:
         steps = []
-        for other in self._after.linked(self._term):
-            if new_names := _new_names(self._after.matches(other.catalog, self._term.catalog)):
-                new_names |= _new_joined_names(other.catalog, self._term.catalog, new_names)
-                steps.append(RenameStep(other._replace(catalog=_renamed_catalog(other.catalog, new_names)), new_names))
+        for other in self._other_terms:
+            if new_names := self._names_for(other.catalog, all_terms=all_terms):
+                rooms = rename_rooms(self._history, TermRoomList(other.name, other.catalog), new_names)
+                steps.append(RenameStep(other._replace(catalog=rooms.catalog), dict(rooms.renamed)))
         return steps
+
+    def _names_for(self, catalog: Catalog, *, all_terms: bool) -> dict[str, str]:
+        """Return the new names of a catalog's rooms. A renamed room may have an even older name there."""
+        rooms = rooms_by_name(catalog)
+        new_names = {old: new for old, new in self._new_names.items() if old in rooms}
+        pending_names = set(self._new_names.values()) - set(new_names.values())
+        for old, new in _new_names(self._after.matches(catalog, self._term.catalog)).items():
+            if all_terms or new in pending_names:
+                new_names.setdefault(old, new)
+        return _new_joined_names(catalog, self._term.catalog, new_names) | new_names
+
+
+def _terms_sharing_names(
+    history: RequestHistory, config: ClusterConfig, names: RoomNames, term: RoomsOfTerm
+) -> list[RoomsOfTerm]:
+    """Return the other terms that must have the same names, because they overlap or a future year could link them."""
+    # A year that is opened from today on can overlap any term that has ended within the last 52 weeks.
+    recent = {*upcoming_terms(history, config.current_term, today() - YEAR_LENGTH), *upcoming_years(history, today())}
+    found = {term.name: term} | {name: other for name, other in names.terms.items() if name in recent}
+    pending = list(found.values())
+    while pending:
+        overlapping = [other for other in names.overlapping(pending.pop()) if other.name not in found]
+        found |= {other.name: other for other in overlapping}
+        pending += overlapping
+    return [other for other in found.values() if other.name != term.name and not other.catalog.is_sample]
+
+
+def rename_rooms(history: RequestHistory, rooms: TermRoomList, new_names: Mapping[str, str]) -> TermRoomList:
+    """Return a list with some of its rooms renamed, and the joined rooms that contain them. Raises InvalidInput."""
+    calendar = history.terms[rooms.term].calendar_at(history.seq) if rooms.term in history.terms else None
+    _check_names_are_free(RoomsOfTerm(rooms.term, rooms.catalog, calendar, is_year(history, rooms.term)), new_names)
+    new_names = _new_joined_names(rooms.catalog, rooms.catalog, new_names) | dict(new_names)
+    for name in new_names.values():
+        if not is_name(name):
+            raise InvalidInput("name", "room_names.joined_too_long", {"name": name}, REFUSED)
+    try:
+        return rooms._replace(catalog=_renamed_catalog(rooms.catalog, new_names), renamed=tuple(new_names.items()))
+    except CatalogInvalid:
+        raise InvalidInput("name", "room_names.too_large", kind=REFUSED) from None
+
+
+def _check_names_are_free(term: RoomsOfTerm, new_names: Mapping[str, str]) -> None:
+    """Raise RoomNameTaken if a room of a term would get another room's name, or another spelling of that."""
+    rooms = rooms_by_name(term.catalog)
+    owners = {normalize_name(name): name for name in rooms}
+    for old, new in new_names.items():
+        if old not in rooms:
+            continue
+        key = normalize_name(new)
+        owner = new if new in rooms else owners.setdefault(key, old)
+        # A list may have two rooms whose names differ only in spelling, and both can be respelled.
+        if owner != old and (new in rooms or key != normalize_name(old)):
+            raise RoomNameTaken(term, old, new, owner)
 
 
 def _new_names(matches: Iterable[NameMatch]) -> dict[str, str]:

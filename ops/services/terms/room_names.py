@@ -102,14 +102,6 @@ class RoomNames:
     def overlapping(self, term: RoomsOfTerm) -> list[RoomsOfTerm]:
         return [other for other in self.terms.values() if other.overlaps(term)]
 
-    def linked(self, term: RoomsOfTerm) -> list[RoomsOfTerm]:
-        """Return the terms that overlap a term, directly or through others, as Fall and Spring do through a year."""
-        found = [term]
-        for each in found:  # the list grows until no term is added
-            names = {known.name for known in found}
-            found += [other for other in self.overlapping(each) if other.name not in names]
-        return found[1:]
-
     def conflicts(self) -> list[NameConflict]:
         """Return each two overlapping terms that name a room differently."""
         conflicts = []

@@ -13,6 +13,7 @@ _CORRECTIONS = "ops.commands.rooms.catalog.corrections"
     lazy={
         "check": "ops.commands.rooms.catalog.room_file_check:check",
         "close": f"{_CLOSURES}:close",
+        "edit": "ops.commands.rooms.catalog.room_edit:edit",
         "list": "ops.commands.rooms.catalog.room_list:list_rooms",
         "move": f"{_CORRECTIONS}:move",
         "reopen": f"{_CLOSURES}:reopen",
@@ -23,7 +24,7 @@ _CORRECTIONS = "ops.commands.rooms.catalog.corrections"
     },
 )
 def room() -> None:
-    """List a term's rooms, correct their allocations, and validate room files.
+    """List and edit a term's rooms, correct their allocations, and validate room files.
 
     \b
     Examples:

@@ -10,6 +10,7 @@ from starlette.responses import RedirectResponse, Response
 from nodes.config.cluster import ClusterConfig
 from ops.services.errors import InvalidInput
 from ops.services.terms.room_changes import RoomRevision, apply_room_changes
+from ops.services.terms.room_edits import TypedRoom as Typed
 from ops.services.terms.room_edits import find_editable_room, parse_room_edit, possible_owners
 from ops.web.actions.room_edit_link import ROOM_EDIT_PATH, room_edit_url
 from ops.web.forms import read_form
@@ -77,7 +78,7 @@ def build_routes(config: ClusterConfig, history: RequestHistory, pending_lists: 
         owner_ids = [str(value) for value in form.getlist("facultad")]
         typed = TypedRoom(str(form.get("puestos", "")), str(form.get("caracteristicas", "")), owner_ids)
         try:
-            change = RoomRevision(room, parse_room_edit(config, room, *typed))
+            change = RoomRevision(room, parse_room_edit(config, room, Typed(room.id, *typed)))
             apply_room_changes(history.terms[term].catalog, [change])
         except InvalidInput as error:
             return render_form(request, typed, error)
