@@ -66,6 +66,7 @@ class ReasonCode(StrEnum):
     DATES_DROPPED = "DATES_DROPPED"
     BOOKING_CHANGED = "BOOKING_CHANGED"
     DATES_CHANGED = "DATES_CHANGED"
+    LIST_CHANGED = "LIST_CHANGED"
 
 
 class DetailedReason(str):
@@ -218,11 +219,28 @@ class CloseTerm(NamedTuple):
     drops_meetings: bool = False
 
 
+class RoomListEdit(NamedTuple):
+    """The changes in another term's room list that accompany an `OpenTerm`.
+
+    `replaces` is the id of the catalog to which they apply. `rooms` holds only the new, changed and renamed rooms, so
+    that the lists of many terms fit into one message.
+    """
+
+    term: str
+    replaces: str
+    rooms: tuple[Room, ...]
+    renamed: tuple[tuple[str, str], ...] = ()
+    removed: tuple[str, ...] = ()
+
+
 class OpenTerm(NamedTuple):
     """Open a term with these rooms, or replace the rooms of an open term.
 
-    `renamed` holds (old id, new id) for each renamed room. With `keeps_allocations`, the command is refused if it would
-    release allocations of sample rooms.
+    - `renamed`: (old id, new id) for each renamed room
+    - `keeps_allocations`: refuse the command if it would release allocations of sample rooms
+    - `replaces`: the id of the catalog that the sender read, or "" if the term was not open. If the term has another
+      by now, the command is refused as OVERTAKEN. None replaces any catalog
+    - `other_terms`: changes in the lists of other open terms. Either all terms get their lists, or none does
     """
 
     transaction_id: str
@@ -232,6 +250,8 @@ class OpenTerm(NamedTuple):
     renamed: tuple[tuple[str, str], ...] = ()
     keeps_allocations: bool = False
     attribution: Attribution | None = None
+    replaces: str | None = None
+    other_terms: tuple[RoomListEdit, ...] = ()
 
 
 class Change(NamedTuple):

@@ -8,7 +8,7 @@ from nodes.config.cluster import TimingConfig
 from nodes.process.loop import read_clock
 from nodes.rooms import wire
 from nodes.rooms.clients.connection import PrimaryConnection
-from nodes.rooms.wire.messages import PlacementsRequest, RegistrarAnswer, RegistrarRequest
+from nodes.rooms.wire.messages import OpenRequest, PlacementsRequest, RegistrarAnswer, RegistrarRequest
 from nodes.transport.encoding import SINGLE_NODES_MAX, Encoding, pack_single_payload
 from nodes.transport.sockets import Context, SocketSecurity
 from projections.rooms.commands import Answer, CorrectPlacements, Proposal, Reserve
@@ -79,5 +79,5 @@ def payload_of(request: Request) -> bytes:
     """Encode a request for sending."""
     encoded_bytes = wire.encode(request, Encoding.MSGPACK)
     # Only an array may have more values than that, and each value takes at least one byte.
-    is_large = isinstance(request, PlacementsRequest) and len(encoded_bytes) > SINGLE_NODES_MAX
+    is_large = isinstance(request, PlacementsRequest | OpenRequest) and len(encoded_bytes) > SINGLE_NODES_MAX
     return pack_single_payload([encoded_bytes], Encoding.MSGPACK, lone_as_array=is_large)

@@ -24,6 +24,7 @@ from projections.rooms.commands import (
     Days,
     DetailedReason,
     PlacementChange,
+    RoomListEdit,
     RoomPeriod,
 )
 from projections.rooms.directory.events import DIRECTORY_TYPES, RowsLeftOut
@@ -46,6 +47,10 @@ def _rebuild_rooms(rows: tuple[Any, ...]) -> tuple[Room, ...]:
     return tuple(room._replace(kept_for=tuple(starmap(OwningFaculty, room.kept_for))) for room in rooms)
 
 
+def _rebuild_list_edits(rows: tuple[Any, ...]) -> tuple[RoomListEdit, ...]:
+    return tuple(edit._replace(rooms=_rebuild_rooms(edit.rooms)) for edit in starmap(RoomListEdit, rows))
+
+
 def _rebuild_directory_change(named_change: tuple[str, Any]) -> Any:
     name, values = named_change
     change = DIRECTORY_TYPES[name]._make([Grant(*values[0])] if name == "GrantCreated" else values)
@@ -62,6 +67,7 @@ _REBUILD_FIELD: Final[dict[str, Callable[[Any], Any]]] = {
     "days": lambda values: Days(*values),
     "elsewhere": lambda substitutes: tuple(starmap(Substitute, substitutes)),
     "fit": Requirements.from_stored,
+    "other_terms": _rebuild_list_edits,
     "reason": lambda values: DetailedReason.of(*values),
     "receipt": lambda values: Receipt(*values),
     "rooms": _rebuild_rooms,

@@ -23,6 +23,7 @@ from projections.rooms.commands import (
     PlacementChange,
     Proposal,
     Reserve,
+    RoomListEdit,
     RoomPeriod,
 )
 from projections.rooms.decisions.field_validation import format_field_name
@@ -179,6 +180,8 @@ class OpenRequest(NamedTuple):
     renamed: tuple[tuple[str, str], ...] = ()
     keeps_allocations: bool = False
     attribution: Attribution | None = None
+    replaces: str | None = None
+    other_terms: tuple[RoomListEdit, ...] = ()
 
 
 class CorrectRequest(NamedTuple):

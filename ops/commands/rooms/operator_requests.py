@@ -89,16 +89,21 @@ def send_and_print_reply(
     options: ReplyOptions,
     details_of: Callable[[Receipt | None], ReplyDetails] | None = None,
     explain: Callable[[Res], Sequence[str]] | None = None,
+    revise: Callable[[Res], _Request | None] | None = None,
 ) -> None:
     """Send a request to the servers, print the reply and raise click's Exit with the status. May raise KeysError.
 
     `details_of` is called with the receipt if the request succeeds, and `explain` with the reply if it does not.
+    Before that, `revise` may answer a refusal with another request to send instead.
     """
     interrupt_on_signals()
     sender = Sender(config)
     start_s = time.monotonic()
     try:
         answer = sender.send(request, principal)
+        while revise and isinstance(answer, Res) and (revised_request := revise(answer)):
+            request = revised_request
+            answer = sender.send(request, principal)
         elapsed_us = sender.elapsed_us
         exit_code = _exit_code(answer)
     except KeyboardInterrupt:

@@ -32,9 +32,9 @@ def plan_later_terms(
     renames: Sequence[TermRoomList] = (),
     since: date | None = None,
 ) -> list[TermRoomList]:
-    """Return the lists that give the changed rooms to other terms, to be sent in order and before `rooms`.
+    """Return the lists that give the changed rooms to other terms.
 
-    The result includes `renames`, the lists that rename rooms in other terms, so that each term needs one command.
+    The result includes `renames`, the lists that rename rooms in other terms, so that each term has one list.
     No list adds or removes a room. Terms that end before `since`, or else before the term begins, stay as they are.
     Raises InvalidInput.
     """
@@ -53,8 +53,7 @@ def plan_later_terms(
         new_list = _with_changes(old_list, term_changes)
         if new_list.catalog is not old_list.catalog:
             steps[name] = new_list
-    # Once the compared term has the changes, a repeated attempt no longer finds them.
-    return sorted(steps.values(), key=lambda step: step.term == compared_term)
+    return list(steps.values())
 
 
 def _later_terms(history: RequestHistory, config: ClusterConfig, term: str, today: date, first_day: date) -> list[str]:

@@ -1,6 +1,6 @@
 """Refuse a change that would give a room two names in overlapping terms, and warn of those that have two.
 
-The primary does not check this: its requests keep their results, and a rename in all terms passes through such a state.
+The primary does not check this, so that the requests of existing programs keep their results.
 """
 
 from collections.abc import Callable, Collection, Iterator

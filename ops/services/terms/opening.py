@@ -2,13 +2,10 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
-from uuid import uuid4
 
 from es.name_validation import find_name_error
-from nodes.rooms.wire.messages import OpenRequest
 from ops.config.time_zone import today
 from ops.services.errors import InvalidInput
-from ops.services.plans import Actor, CommandPlan
 from ops.text.translations import Translations
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.headcount import unseated_people
@@ -169,15 +166,6 @@ def ends_import_undo(history: RequestHistory, rooms: TermRoomList) -> bool:
         if attribution is not None and attribution.import_id:
             return True
     return False
-
-
-def plan_opening(
-    actor: Actor, rooms: TermRoomList, *, may_release: bool, transaction_id: str = ""
-) -> CommandPlan[OpenRequest]:
-    """Give a term its rooms. Without `may_release`, the request is refused if a booking would lose a sample room."""
-    current_rooms = tuple(rooms.catalog.current_rooms)
-    request = OpenRequest(transaction_id or str(uuid4()), rooms.term, current_rooms, rooms.renamed, not may_release)
-    return CommandPlan(request, actor.operator_role())
 
 
 def allocations_released_by(seq: int, history: RequestHistory) -> Sequence[RequestLifecycle]:

@@ -1,19 +1,15 @@
 """Check a term's new room list against the other terms, and rename its rooms in those too."""
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping
 from typing import NamedTuple
 
 from es.name_validation import is_name
-from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.configured_machine import configured_calendars
-from nodes.rooms.wire.messages import OpenRequest
 from ops.config.time_zone import today
 from ops.errors import REFUSED
-from ops.services.bookings.correction_effects import apply_command
 from ops.services.errors import InvalidInput
-from ops.services.plans import CommandPlan
 from ops.services.terms.name_conflicts import TwoRoomNames, added_conflicts, term_in_words
 from ops.services.terms.opening import TermRoomList
 from ops.services.terms.room_names import (
@@ -28,7 +24,6 @@ from ops.services.terms.room_names import (
     rooms_only_in,
 )
 from ops.text.translations import Translations, get_translations
-from projections.rooms.commands import OpenTerm, Result
 from projections.rooms.domain.catalog import Catalog, CatalogInvalid
 from projections.rooms.domain.name_matching import find_renamed_rooms, guess_renamed_rooms, normalize_name
 from projections.rooms.domain.years import YEAR_LENGTH
@@ -51,11 +46,6 @@ class RenameStep(NamedTuple):
         renames = ", ".join(f"{old} → {new}" for old, new in self.renamed.items())
         term = term_in_words(self.term, translate, for_command=for_command)
         return translate("room_names.step", term=term, renames=renames)
-
-
-class RefusedStep(NamedTuple):
-    term: str
-    refusal: Result
 
 
 class RoomNameTaken(InvalidInput):
@@ -234,12 +224,3 @@ def _renamed_catalog(catalog: Catalog, new_names: Mapping[str, str]) -> Catalog:
         parts = tuple(new_names.get(part, part) for part in room.parts)
         rooms.append(room._replace(id=new_names.get(room.id, room.id), parts=parts))
     return Catalog.in_given_order(rooms)
-
-
-def find_refused_step(state: Fold, plans: Sequence[CommandPlan[OpenRequest]]) -> RefusedStep | None:
-    """Dry-run room lists in order. This changes `state`, so it must be a copy that the caller has rebuilt."""
-    for plan in plans:
-        answer = apply_command(state, OpenTerm(**plan.command._asdict(), actor=str(plan.role)), None)
-        if isinstance(answer, Result):
-            return RefusedStep(plan.command.term, answer)
-    return None

@@ -4,7 +4,6 @@ from collections.abc import Collection, Iterable, Sequence
 from datetime import date, timedelta
 from itertools import combinations
 from typing import Final, NamedTuple, TypeAlias
-from uuid import uuid4
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.configured_machine import configured_calendars
@@ -14,10 +13,11 @@ from ops.services.errors import InvalidInput
 from ops.services.plans import Actor, CommandPlan
 from ops.services.terms.date_changes import DateChange, plan_dates
 from ops.services.terms.date_preview import has_bookings
+from ops.services.terms.list_commands import plan_room_lists
 from ops.services.terms.name_conflicts import TwoRoomNames
-from ops.services.terms.opening import TermRoomList, plan_opening
+from ops.services.terms.opening import TermRoomList
 from ops.services.terms.room_changes import apply_room_changes, find_changes_since
-from ops.services.terms.room_names import NameConflict, RoomNames, rooms_by_name
+from ops.services.terms.room_names import NameConflict, RoomNames, RoomsOfTerm, rooms_by_name
 from ops.services.terms.term_dates import find_term_calendar
 from ops.services.terms.term_rules import copied_rules, plan_rules, rules_for_year
 from projections.rooms.domain.catalog import Catalog, CatalogInvalid, Room
@@ -130,12 +130,13 @@ def plan_year_opening(
     """
     if year.is_open:
         return []
-    role = actor.operator_role()
+    actor.operator_role()  # a user who may not open a year gets no other error
     catalog = rooms_of_new_year(history, config, year)
     rules = rules_for_year(rules or _rules_to_copy(history, year, catalog), catalog)
     dates = DateChange(str(year.calendar.first), str(year.calendar.last))
+    opening = plan_room_lists(history, actor, [TermRoomList(year.name, catalog)], may_release=True)
     return [
-        CommandPlan(OpenRequest(str(uuid4()), year.name, tuple(catalog.current_rooms)), role),
+        CommandPlan(opening.command, opening.role),
         plan_rules(actor, year.name, rules._asdict()),
         plan_dates(actor, year.name, dates),
     ]
@@ -178,22 +179,41 @@ def _merge_rooms_of_terms(history: RequestHistory, year: Year, overlapping: Sequ
     return merge_room_lists([source, *catalogs], names)
 
 
-def plan_year_additions(history: RequestHistory, actor: Actor, name: str) -> list[CommandPlan[OpenRequest]]:
-    """Return the commands that add a term's rooms to each year that overlaps it and lacks some of them."""
+def plan_year_additions(history: RequestHistory, actor: Actor, name: str) -> CommandPlan[OpenRequest] | None:
+    """Return the command that adds a term's rooms to each year that overlaps it, or None if no year lacks any."""
     if name not in history.terms:
-        return []
+        return None
     additions = find_year_additions(history, TermRoomList(name, history.terms[name].catalog))
-    return [plan_opening(actor, rooms, may_release=False) for rooms in additions]
+    return plan_room_lists(history, actor, additions) if additions else None
 
 
-def find_year_additions(history: RequestHistory, rooms: TermRoomList) -> list[TermRoomList]:
-    """Return the new lists of the years that overlap an open term, once that term has these rooms."""
+def with_year_additions(
+    history: RequestHistory, config: ClusterConfig, rooms: TermRoomList, other_lists: Sequence[TermRoomList] = ()
+) -> list[TermRoomList]:
+    """Return a term's list and then those of other terms, in which the overlapping years also get its new rooms."""
+    lists = {each.term: each for each in (rooms, *other_lists)}
+    first_dates = configured_calendars(config).get(rooms.term)
+    for addition in find_year_additions(history, rooms, other_lists, first_dates):
+        lists[addition.term] = lists.get(addition.term, addition)._replace(catalog=addition.catalog)
+    return list(lists.values())
+
+
+def find_year_additions(
+    history: RequestHistory,
+    rooms: TermRoomList,
+    other_lists: Sequence[TermRoomList] = (),
+    first_dates: TermCalendar | None = None,
+) -> list[TermRoomList]:
+    """Return the new lists of the years that overlap a term, once it has these rooms and others have their lists.
+
+    A term that is not open yet will get `first_dates`.
+    """
     names = RoomNames.of(history)
-    term = names.terms.get(rooms.term)
-    if term is None or term.is_year or rooms.catalog.is_sample:
+    term = names.terms.get(rooms.term, RoomsOfTerm(rooms.term, rooms.catalog, first_dates))
+    if term.is_year or rooms.catalog.is_sample:
         return []
     term = term._replace(catalog=rooms.catalog)
-    names = names.with_terms(term)
+    names = names.with_terms(term, *(names.terms[each.term]._replace(catalog=each.catalog) for each in other_lists))
     additions = []
     for year in names.overlapping(term):
         if not year.is_year:

@@ -27,6 +27,7 @@ from nodes.rooms.wire.messages import (
 )
 from ops.cluster.grants.model import GrantRefused
 from ops.services.server_requests import is_unanswered
+from ops.services.terms.list_commands import is_stale_list
 from ops.web.authentication import SignedInUser
 from ops.web.live.log_follower import LocalServerStopped, LogFollower
 from ops.web.views.room_map import RoomCell
@@ -199,7 +200,7 @@ class CommandSender:
         answer = await self._send_unless_in_flight(key, start, on_start, wait_s)
         if isinstance(answer, RegistrarAnswer) and answer.receipt is not None:
             await self._follower.wait_for_seq(answer.receipt.seq)  # so that the next page shows the change
-        if isinstance(answer, Res) and overtaking_seq(answer.reason):
+        if isinstance(answer, Res) and (overtaking_seq(answer.reason) or is_stale_list(answer)):
             await self._follower.positions.confirm()  # so that the caller can show what has changed
         return None if answer is None or is_unanswered(answer) else answer
 

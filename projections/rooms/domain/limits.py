@@ -68,6 +68,9 @@ CHANGES_MAX: Final = 500
 PLACEMENT_CHANGES_MAX: Final = 1_500
 """Maximum number of changes, and of amendments, in a `CorrectPlacements`. Undo needs one for each placement."""
 
+OTHER_TERMS_MAX: Final = 100
+"""Maximum number of other terms whose room lists change together with that of one term."""
+
 CATALOGS_MAX: Final = 8_192
 """Maximum number of catalogs over the lifetime of a cluster."""
 

@@ -11,6 +11,7 @@ from operator import itemgetter
 from typing import Any, NamedTuple
 
 from es.codec import Plain
+from projections.rooms.directory.format_levels import SEVENTH_LEVEL
 from projections.rooms.domain.catalog import Catalog, positions_in
 from projections.rooms.domain.event_declarations import stored_fields
 from projections.rooms.domain.meeting_times import Hours
@@ -187,8 +188,8 @@ class TermRoomHistory:
     """
 
     __slots__ = (
-        "_calendars", "_catalogs", "_closed_mask_history", "_rename_seqs", "closed_seq", "closure_changes", "former",
-        "given", "moved", "name", "opened_seq", "shared",
+        "_calendars", "_catalogs", "_closed_mask_history", "_rename_seqs", "_stored_rename_seqs", "closed_seq",
+        "closure_changes", "former", "given", "moved", "name", "opened_seq", "shared",
     )  # fmt: skip
 
     def __init__(self, name: str, catalog: Catalog, opened_seq: int) -> None:
@@ -201,7 +202,9 @@ class TermRoomHistory:
         self.shared: set[int] = set()
         self.former: dict[str, int] = {}
         self._rename_seqs: list[int] = []
-        """The catalog changes that renamed rooms. They keep all positions. A snapshot omits them."""
+        """The catalog changes that renamed rooms. They keep all positions."""
+        self._stored_rename_seqs: list[int] = []
+        """The renames that a snapshot stores, because `restore_renames` could mistake them for another order."""
         self._closed_mask_history = [(opened_seq, 0)]
         self.closure_changes: list[ClosureChange] = []
         self._calendars: list[tuple[int, TermCalendar]] = []
@@ -226,6 +229,7 @@ class TermRoomHistory:
                 for change in self.closure_changes
             ),
             tuple((seq, calendar.to_plain()) for seq, calendar in self._calendars),
+            *self._stored_rename_seqs,
         )
 
     @classmethod
@@ -243,10 +247,12 @@ class TermRoomHistory:
             saved_reassignments,
             closures,
             calendars,
+            *stored_rename_seqs,
         ) = plain
         term = cls(name, catalogs[catalog_ids[0][1]], opened_seq)
         term.closed_seq = closed_seq
         term.former = dict(former_names)
+        term._stored_rename_seqs = stored_rename_seqs
         term.shared = set(shared_positions)
         term._catalogs = [(seq, catalogs[catalog_id]) for seq, catalog_id in catalog_ids]
         term._closed_mask_history = [(seq, int.from_bytes(closed_mask, "big")) for seq, closed_mask in closings]
@@ -266,8 +272,18 @@ class TermRoomHistory:
         """Find the catalog changes that renamed rooms. In an unused term, other ids mean another order instead."""
         for seq in self.catalog_change_seqs:
             has_requests = first_request_seq is not None and first_request_seq < seq
-            if has_requests or self.closures_at(seq - 1):
+            if has_requests or self.closures_at(seq - 1) or seq in self._stored_rename_seqs:
                 self._record_renames(seq)
+
+    def renames_at(self, seq: int) -> Mapping[str, str]:
+        """Return the new names, by old name, of the rooms that event `seq` renamed."""
+        if seq not in self._rename_seqs:
+            return {}
+        old = self.catalog_at(seq - 1)
+        # A removed room that had the new name takes the old one in exchange, which is not a rename.
+        removed_ids = {old.ids[position] for position in old.missing}
+        new_ids = _new_ids(old, self.catalog_at(seq))
+        return {old_id: new_id for old_id, new_id in new_ids.items() if old_id not in removed_ids}
 
     def _record_renames(self, seq: int) -> None:
         if _new_ids(self.catalog_at(seq - 1), self.catalog_at(seq)):
@@ -363,7 +379,7 @@ class TermRoomHistory:
         """Return the catalog in effect after event `seq`, or the first catalog if the term was not yet open."""
         return self._catalogs[max(bisect_right(self._catalogs, seq, key=itemgetter(0)) - 1, 0)][1]
 
-    def replace_catalog(self, seq: int, catalog: Catalog, renamed: Iterable[int] = ()) -> None:
+    def replace_catalog(self, seq: int, catalog: Catalog, renamed: Iterable[int] = (), format_level: int = 0) -> None:
         """Replace the catalog at event `seq`. `renamed` holds the positions of renamed rooms.
 
         A closed room that the new catalog does not offer no longer counts as closed.
@@ -373,6 +389,9 @@ class TermRoomHistory:
         self._catalogs.append((seq, catalog))
         if former_positions:
             self._record_renames(seq)
+            # Lower levels record no rename in an unused term, and their snapshots must keep their digests.
+            if format_level >= SEVENTH_LEVEL and not self.given:
+                self._stored_rename_seqs.append(seq)
         removed_rooms = [room for room in self.closures_at(seq) if not catalog.every >> room & 1]
         self.change_closures(seq, dict.fromkeys(removed_rooms, NEVER), dict.fromkeys(removed_rooms, ALWAYS))
 

@@ -56,7 +56,7 @@ class RequestHistory(HistoryLookups):
     """The history of all requests and rooms, as a `Projection` (`es.log.snapshot`). Only `apply` modifies it."""
 
     name = "history"
-    layout = "5"
+    layout = "6"
 
     @classmethod
     def of(cls, batches: Iterable[Batch]) -> RequestHistory:
@@ -117,7 +117,8 @@ class RequestHistory(HistoryLookups):
                 return self._add_event_summary(entry, {"term": record.term})
             case events.TermRelisted():
                 term = self.terms[self._term_names[record.number]]
-                term.replace_catalog(self.seq, self._catalogs[record.catalog_id], record.renamed)
+                catalog = self._catalogs[record.catalog_id]
+                term.replace_catalog(self.seq, catalog, record.renamed, self.directory.format_level)
                 return self._add_event_summary(entry, {"term": term.name})
             case events.TermDated():
                 term = self.terms[self._term_names[record.number]]

@@ -1,6 +1,7 @@
 """`aulario room edit`: change one room's name, seats, features or reservations."""
 
 from collections.abc import Sequence
+from functools import partial
 from typing import Any, NamedTuple
 
 import click
@@ -13,22 +14,19 @@ from ops.commands.rooms.operator_requests import (
     ReplyOptions,
     as_option,
     principal_retry_option,
-    send_and_print_reply,
-    validate_request,
 )
 from ops.commands.rooms.options.known_faculty import require_current_faculty
-from ops.commands.rooms.terms.overlapping_terms import change_other_terms
+from ops.commands.rooms.terms.list_sending import RoomListSender
 from ops.commands.rooms.terms.room_list_notes import note_ended_undos, print_later_changes, print_renames
 from ops.commands.rooms.terms.room_list_prompts import ask_to_change_joined_rooms
-from ops.commands.terminal.confirmation import ask_confirmation, yes_option
+from ops.commands.terminal.confirmation import yes_option
 from ops.commands.terminal.options import NAME, NON_EMPTY_NAME, cluster_options
 from ops.commands.terminal.output import output_option, print_json
 from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions
 from ops.config.command_lines import pasteable_command, pasteable_option
 from ops.services.logged_settings import current_configuration
-from ops.services.plans import Actor
-from ops.services.terms.opening import plan_opening, preview_room_list
+from ops.services.terms.opening import preview_room_list
 from ops.services.terms.room_edits import RoomEdit, TypedRoom, parse_room_edit, require_editable_room
 from ops.services.terms.term_lists import plan_term_lists
 from ops.text.formatting import printable_text
@@ -133,7 +131,8 @@ def edit(
     if change_joined is None and (joined_changes := room_edit.joined_changes(history)):
         change_joined = ask_to_change_joined_rooms(joined_changes, yes=yes, is_dry_run=is_dry_run)
     rooms = room_edit.room_list(history, changes_joined=bool(change_joined))
-    lists = plan_term_lists(history, config, rooms, later_terms=not this_term)
+    plan_lists = partial(plan_term_lists, later_terms=not this_term)
+    lists = plan_lists(history, config, rooms)
 
     translate = get_translations("en")
     for kind, lines in preview_room_list(history, lists.own, translate).lines_by_kind.items():
@@ -142,14 +141,12 @@ def edit(
     print_renames(lists.renames)
     print_later_changes(history, lists.others)
     note_ended_undos(history, lists.own, lists.others)
-    plan = plan_opening(Actor.with_key(principal), lists.own, may_release=False)
-    validate_request(plan.command, principal)
+    sender = RoomListSender(cluster, config, principal, history, rooms, plan_lists)
     if is_dry_run:
         echo("DRY RUN: nothing was changed", err=True)
         if output == JSON:
             print_json({"semester": term, "dry_run": True})
         return
-    ask_confirmation(f"Change room {printable_text(room.id)}?", yes)
     retry_command = pasteable_command(
         "room edit",
         [room.id],
@@ -161,6 +158,5 @@ def edit(
         cluster.cluster_flag,
         principal_retry_option(principal),
     )
-    if lists.others:
-        change_other_terms(cluster, config, lists.others, plan, retry_command)
-    send_and_print_reply(config, plan.command, principal, ReplyOptions(retry_command, cluster, output))
+    question = f"Change room {printable_text(room.id)}?"
+    sender.confirm_and_send(question, yes, ReplyOptions(retry_command, cluster, output))

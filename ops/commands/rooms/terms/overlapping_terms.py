@@ -1,6 +1,5 @@
 """Keep the rooms of overlapping terms alike, for the `term` commands."""
 
-from collections.abc import Sequence
 from contextlib import suppress
 
 from es.errors import LogError
@@ -8,21 +7,17 @@ from nodes.config.cluster import ClusterConfig, ConfigError
 from nodes.rooms.clients.sender import Sender
 from nodes.rooms.configured_machine import configured_calendars
 from nodes.rooms.principals import Principal
-from nodes.rooms.wire.messages import OpenRequest, Res
+from nodes.rooms.wire.messages import Res
 from ops.commands.log.command_log import local_log
 from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions
-from ops.errors import REFUSED, OperationError
-from ops.services.plans import Actor, CommandPlan
+from ops.errors import OperationError
+from ops.services.plans import Actor
 from ops.services.server_requests import refusal_error
 from ops.services.terms.name_conflicts import check_term_dates
-from ops.services.terms.opening import TermRoomList, plan_opening
-from ops.services.terms.renames import find_refused_step
 from ops.services.terms.term_dates import find_term_calendar
 from ops.services.terms.years import plan_year_additions
 from ops.text.formatting import printable_text
-from ops.text.refusals import rename_collision_in_words
-from ops.text.translations import get_translations
 from projections.rooms.commands import SetTermDates
 from projections.rooms.decisions.term_dates import changed_calendar
 from projections.rooms.domain.term_calendar import InvalidDates
@@ -50,32 +45,6 @@ def check_room_names(cluster: ClusterOptions, term: str, dates: SetTermDates | N
         check_term_dates(history, config, term, dates and changed_calendar(old_calendar, dates))
 
 
-def change_other_terms(
-    cluster: ClusterOptions,
-    config: ClusterConfig,
-    steps: Sequence[TermRoomList],
-    own_plan: CommandPlan[OpenRequest],
-    retry_command: str,
-) -> None:
-    """Dry-run the steps and the term's own list, and then send the steps. Raises OperationError."""
-    translate = get_translations("en")
-    actor = Actor.with_key(own_plan.role)
-    plans = [plan_opening(actor, step, may_release=False) for step in steps]
-    [refused] = local_log(cluster).query_state(lambda state: [find_refused_step(state, [*plans, own_plan])])
-    if refused is not None:
-        problem = translate("room_names.step_refused", term=translate("room_names.term", term=refused.term))
-        reason = refused.refusal.reason
-        reason = rename_collision_in_words(reason, translate, for_command=True) or reason
-        raise OperationError(printable_text(f"{problem} {reason}"), REFUSED)
-    for plan in plans:
-        term = printable_text(plan.command.term)
-        answer = Sender(config).send(plan.command, plan.role)
-        if isinstance(answer, Res):
-            echo(f"The change is not finished. To finish it, run:\n  {retry_command}", err=True)
-            raise refusal_error(f"change the rooms of term {term}", answer)
-        echo(f"Changed the rooms of term {term}", err=True)
-
-
 def add_rooms_to_years(config: ClusterConfig, history: RequestHistory | None, principal: Principal, term: str) -> None:
     """Add a term's new rooms to the years that it overlaps. A failure only warns, because the term was changed."""
     if history is None:
@@ -85,11 +54,13 @@ def add_rooms_to_years(config: ClusterConfig, history: RequestHistory | None, pr
             err=True,
         )
         return
-    for plan in plan_year_additions(history, Actor.with_key(principal), term):
-        answer = Sender(config).send(plan.command, plan.role)
-        year = plan.command.term
-        if isinstance(answer, Res):
-            error = refusal_error(f"add the new rooms to {year}", answer)
-            echo(printable_text(f"warning: {error}; to try again, repeat this command"), err=True)
-        else:
-            echo(f"note: added the new rooms to {year}", err=True)
+    plan = plan_year_additions(history, Actor.with_key(principal), term)
+    if plan is None:
+        return
+    answer = Sender(config).send(plan.command, plan.role)
+    years = ", ".join([plan.command.term, *(edit.term for edit in plan.command.other_terms)])
+    if isinstance(answer, Res):
+        error = refusal_error(f"add the new rooms to {years}", answer)
+        echo(printable_text(f"warning: {error}; to try again, repeat this command"), err=True)
+    else:
+        echo(f"note: added the new rooms to {years}", err=True)

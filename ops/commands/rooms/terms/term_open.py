@@ -1,6 +1,7 @@
 """`aulario term open`: open a term with the rooms in a file, or replace the rooms of an open term."""
 
 from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -15,8 +16,6 @@ from ops.commands.rooms.operator_requests import (
     ReplyOptions,
     as_option,
     principal_retry_option,
-    send_and_print_reply,
-    validate_request,
 )
 from ops.commands.rooms.options.import_files import (
     pasteable_room_options,
@@ -24,7 +23,7 @@ from ops.commands.rooms.options.import_files import (
     read_room_file,
     room_list_options,
 )
-from ops.commands.rooms.terms.overlapping_terms import add_rooms_to_years, change_other_terms
+from ops.commands.rooms.terms.list_sending import RoomListSender
 from ops.commands.rooms.terms.room_list_notes import (
     note_ended_undos,
     note_removed_rooms,
@@ -41,17 +40,16 @@ from ops.config.command_lines import pasteable_command, pasteable_option
 from ops.config.time_zone import today
 from ops.errors import REFUSED, OperationError
 from ops.services.logged_settings import current_configuration
-from ops.services.plans import Actor
 from ops.services.server_requests import send_directory_change
 from ops.services.terms.later_terms import plan_later_terms
 from ops.services.terms.lifecycle import should_become_current
 from ops.services.terms.opening import (
     TermRoomList,
     allocations_released_by,
-    plan_opening,
     preview_room_list,
 )
 from ops.services.terms.renames import RoomListChange
+from ops.services.terms.term_lists import plan_term_lists
 from ops.text.formatting import format_count, printable_text
 from ops.text.output_formats import JSON, TABLE
 from ops.text.translations import get_translations
@@ -132,8 +130,9 @@ def open_term(
     renamed; with --yes, use --renamed instead.
 
     A room must have one name in terms that overlap, so a file that would give it another is refused. --all-terms
-    renames it in each of those terms, after a dry run; if that is interrupted, repeat the command. New rooms are also
-    added to the years that TERM overlaps.
+    renames it in each of those terms. New rooms are also added to the years that TERM overlaps. All terms change
+    together, or none does. If someone else changes the rooms meanwhile, both changes are kept; if they concern the same
+    room, the command asks again, or refuses with --yes.
 
     Changed seats, features and reservations are copied to the later terms and to the years, unless you pass
     --this-term. No room is removed from them. The command needs an up-to-date log on this machine.
@@ -176,10 +175,8 @@ def open_term(
     note_ended_undos(history, rooms, steps)
     note_removed_rooms(history, config, rooms, *common_options)
     is_first_term = should_become_current(history, config, name)
-    plan = plan_opening(Actor.with_key(principal), rooms, may_release=not keep_allocations)
-    request = plan.command
-    validate_request(request, principal)
-    ask_confirmation(f"Give term {printable_text(name)} these {format_count(len(room_import.rooms), 'room')}?", yes)
+    plan_lists = partial(plan_term_lists, all_terms=all_terms, later_terms=later_terms)
+    sender = RoomListSender(cluster, config, principal, history, rooms, plan_lists, may_release=not keep_allocations)
     retry_command = pasteable_command(
         "term open",
         [name],
@@ -201,16 +198,14 @@ def open_term(
             except OperationError as error:  # the term has its rooms, which the exit status reports
                 echo(f"warning: {error}; to keep the answers, run `{retry_command}`", err=True)
         new_history = local_log(cluster).after(receipt)
-        add_rooms_to_years(config, new_history, principal, name)
         if is_first_term:  # only a note, because a script may open a later term first
             use_command = pasteable_command("term use", [name], *common_options)
             note = f"note: the current term has sample rooms; to use this one instead, run `{use_command}`"
             echo(printable_text(note), err=True)
         return _describe_change(new_history, name, receipt)
 
-    if steps:
-        change_other_terms(cluster, config, steps, plan, retry_command)
-    send_and_print_reply(config, request, principal, ReplyOptions(retry_command, cluster, output), finish)
+    question = f"Give term {printable_text(name)} these {format_count(len(room_import.rooms), 'room')}?"
+    sender.confirm_and_send(question, yes, ReplyOptions(retry_command, cluster, output), finish)
 
 
 def _compare_with_other_terms(change: RoomListChange, all_terms: bool) -> tuple[TermRoomList, Sequence[TermRoomList]]:

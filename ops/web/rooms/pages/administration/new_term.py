@@ -11,15 +11,16 @@ from es.name_validation import clean_text
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.messages import Res
 from ops.services.errors import InvalidInput
+from ops.services.terms.list_commands import is_stale_list, plan_room_lists
 from ops.services.terms.name_conflicts import TwoRoomNames, conflict_in_words
-from ops.services.terms.opening import TermRoomList, check_new_term_name, find_source_term, plan_opening
+from ops.services.terms.opening import TermRoomList, check_new_term_name, find_source_term
 from ops.services.terms.renames import RoomListChange
+from ops.services.terms.years import with_year_additions
 from ops.web.actions.commands import CommandSender
 from ops.web.actions.page_action import PageAction
 from ops.web.forms import read_form
 from ops.web.rooms.pages.administration import term_dates
 from ops.web.rooms.pages.administration.drafts import start_as_draft
-from ops.web.rooms.pages.administration.overlapping_terms import add_rooms_to_years
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.views.links import url_with_query
@@ -68,14 +69,14 @@ def build_routes(config: ClusterConfig, history: RequestHistory, sender: Command
             rooms, _ = RoomListChange(history, config, TermRoomList(name, catalog)).plan(all_terms=False)
         except TwoRoomNames as error:
             return show_error(f"{conflict_in_words(error.conflict, translate)} {translate('new_term.two_names')}")
-        plan = plan_opening(action.person.actor, rooms, may_release=False)
+        plan = plan_room_lists(history, action.person.actor, with_year_additions(history, config, rooms))
         reply = await action.send(sender, plan.command, plan.role)
+        if is_stale_list(reply) and name in history.terms:
+            return show_error(translate("new_term.exists", term=name))
         if reply is None or isinstance(reply, Res):
             return show_error(translate("terms.unknown") if reply is None else refusal_in_words(reply, translate))
 
         failure = await start_as_draft(request, sender, history, name, catalog, source if "reglas" in form else "")
-        if not await add_rooms_to_years(request, sender, history, name):
-            query[term_dates.YEAR_NOT_UPDATED] = "1"
         return failure or RedirectResponse(url_with_query(term_dates.PATH, query), 303)
 
     return [

@@ -4,6 +4,8 @@ from datetime import date
 from typing import Final, NamedTuple, TypeAlias
 
 from ops.lists.rooms import RoomImport
+from ops.services.terms.concurrent_lists import reapply_changes
+from ops.services.terms.opening import TermRoomList
 from ops.services.terms.room_changes import RoomRevision, apply_room_changes
 from ops.web.actions.uploads import FileReview, Uploads
 from projections.rooms.domain.catalog import Catalog
@@ -17,7 +19,7 @@ class CatalogUpload(NamedTuple):
 
     `is_new_term` and `is_first_list` (no term has real rooms) describe the time of the upload, so that they still hold
     when the confirmation is repeated. `earlier_form` has the fields of the previous preview, if the file was read again
-    (see columns.js).
+    (see columns.js). `read_seq` is the last event before the upload.
     """
 
     term: str
@@ -27,13 +29,16 @@ class CatalogUpload(NamedTuple):
     is_new_term: bool
     is_first_list: bool
     earlier_form: dict[str, list[str]]
+    read_seq: int
 
     @property
     def since(self) -> None:
         """A whole list applies from its term's first day."""
 
-    def catalog(self, _history: RequestHistory) -> Catalog | None:
-        return self.room_import.catalog
+    def catalog(self, history: RequestHistory) -> Catalog | None:
+        """Return the file's rooms, with the changes that others have saved since the upload."""
+        catalog = self.room_import.catalog
+        return catalog and reapply_changes(history, TermRoomList(self.term, catalog), self.read_seq).catalog
 
 
 class RoomEdit(NamedTuple):

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from functools import partial
-from uuid import NAMESPACE_OID, uuid4, uuid5
+from uuid import uuid4
 
 from starlette.datastructures import FormData
 from starlette.exceptions import HTTPException
@@ -11,34 +11,28 @@ from starlette.responses import RedirectResponse, Response
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.messages import DirectoryRequest, Res
-from ops.config.time_zone import today
 from ops.errors import OperationError
 from ops.services.errors import InvalidInput
-from ops.services.terms.later_terms import plan_later_terms
+from ops.services.terms.concurrent_lists import ATTEMPTS_MAX
 from ops.services.terms.lifecycle import plan_current_term
-from ops.services.terms.opening import (
-    TermRoomList,
-    plan_opening,
-)
+from ops.services.terms.list_commands import is_stale_list, needs_upgraded_primary, plan_room_lists
+from ops.services.terms.opening import TermRoomList
 from ops.services.terms.removed_rooms import find_removed_rooms
-from ops.services.terms.renames import RoomListChange
+from ops.services.terms.term_lists import plan_term_lists
+from ops.services.terms.years import with_year_additions
 from ops.text.refusals import rename_collision_in_words
 from ops.web.actions.commands import CHANGED, CommandSender, parse_displayed_seq
 from ops.web.actions.page_action import PageAction
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.administration.drafts import start_as_draft
-from ops.web.rooms.pages.administration.overlapping_terms import (
-    add_rooms_to_years,
-    change_other_terms,
-    interruption_in_words,
-)
 from ops.web.rooms.pages.administration.pending_lists import PATH, CatalogUpload, PendingList, PendingLists, RoomEdit
 from ops.web.rooms.pages.administration.removed_rooms import url_after_saving
 from ops.web.rooms.pages.administration.room_list_preview import (
     LATER_TERMS_FIELD,
     SEPARATOR,
     USE_TERM_FIELD,
+    describe_outdated_preview,
     offers_current_term,
     render_preview,
 )
@@ -49,7 +43,6 @@ from ops.web.views.localization import (
 )
 from projections.rooms.commands import ACCEPTED
 from projections.rooms.domain.catalog import Catalog
-from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.catalog_preview import requests_losing_rooms
 
 
@@ -68,10 +61,16 @@ def build_routes(
         return render_preview(request, history, config, requested_list(request))
 
     async def apply_room_list(request: Request) -> Response:
-        """Save the other terms' lists, and then the term's own. Until then, a repeat still finds what it changes."""
         form = await read_form(request)
-        translate = translations_for(request)
         pending = requested_list(request)
+        for _ in range(ATTEMPTS_MAX):
+            if (response := await save_lists(request, form, pending)) is not None:
+                return response
+        return RedirectResponse(f"{request.url.path}?rechazo={CHANGED}", 303)
+
+    async def save_lists(request: Request, form: FormData, pending: PendingList) -> Response | None:
+        """Save the lists of all terms in one command. Return None if someone else has just changed one of them."""
+        translate = translations_for(request)
         catalog = pending.catalog(history)
         if catalog is None:
             raise HTTPException(404, translate("lists.gone"))
@@ -81,31 +80,30 @@ def build_routes(
         displayed_losses = requests_losing_rooms(history, *rooms, displayed_seq)
         if not set(requests_losing_rooms(history, *rooms)) <= set(displayed_losses):
             return RedirectResponse(f"{request.url.path}?rechazo={CHANGED}", 303)
+        action = PageAction(request, "gave a term its rooms", term=pending.term)
         try:
-            rooms, renames = RoomListChange(history, config, rooms).plan(all_terms="todos" in form)
-            steps = [rename.rooms for rename in renames]
-            if LATER_TERMS_FIELD in form:
-                steps = plan_later_terms(history, config, rooms, today(), steps, pending.since)
+            rooms, steps, _ = plan_term_lists(
+                history,
+                config,
+                rooms,
+                later_terms=LATER_TERMS_FIELD in form,
+                all_terms="todos" in form,
+                since=pending.since,
+            )
+            lists = with_year_additions(history, config, rooms, steps)
+            plan = plan_room_lists(history, action.person.actor, lists, may_release=bool(displayed_losses))
         except InvalidInput as error:
             return show_problem(error.text(translate))
-        displayed_version = _list_version(history, pending.term, displayed_seq)
-        if steps and displayed_version != _list_version(history, pending.term, history.seq):
-            # The steps would copy other changes than the preview showed.
-            return RedirectResponse(f"{request.url.path}?rechazo={CHANGED}", 303)
+        if problem := describe_outdated_preview(history, config, pending, lists, form, displayed_seq, translate):
+            return show_problem(problem)
 
         removed_rooms = find_removed_rooms(history, rooms)
-        action = PageAction(request, "gave a term its rooms", term=pending.term)
-        # A form that is sent twice is one command, but a preview that is opened again over a newer list is another.
-        transaction_id = str(uuid5(NAMESPACE_OID, f"{request.path_params['key']} {displayed_version}"))
-        plan = plan_opening(
-            action.person.actor, rooms, may_release=bool(displayed_losses), transaction_id=transaction_id
-        )
-        if steps and (problem := await change_other_terms(request, sender, config, history, steps, plan)):
-            return show_problem(problem)
         answer = await action.send(sender, plan.command, plan.role)
+        if is_stale_list(answer):
+            return None
+        if needs_upgraded_primary(answer):
+            return show_problem(translate("room_lists.needs_upgrade"))
         if answer is None or isinstance(answer, Res):
-            if steps:
-                return show_problem(interruption_in_words(steps, pending.term, answer, translate))
             if answer is not None and (collision := rename_collision_in_words(answer.reason, translate)):
                 return show_problem(collision)
             return redirect_with_refusal(request.url.path, answer, translate)
@@ -135,8 +133,6 @@ def build_routes(
             answer = await action.send(sender, DirectoryRequest(str(uuid4()), answers))
             if answer is None or (isinstance(answer, Res) and answer.status != ACCEPTED):
                 return redirect_with_refusal(request.url.path, answer, translate)
-        if not await add_rooms_to_years(request, sender, history, upload.term):
-            return show_problem(translate("room_names.year_not_updated", term=upload.term))
         return None
 
     async def make_current(request: Request, term: str) -> bool:
@@ -157,10 +153,3 @@ def build_routes(
 def _confirmed_renames(form: FormData) -> tuple[tuple[str, str], ...]:
     names = [str(pair).partition(SEPARATOR) for pair in form.getlist("renombra")]
     return tuple((old, new) for old, _, new in names if old and new)
-
-
-def _list_version(history: RequestHistory, name: str, seq: int) -> int:
-    """Return the event that gave a term the rooms that it had after event `seq`, or 0."""
-    term = history.terms.get(name)
-    list_seqs = () if term is None else (term.opened_seq, *term.catalog_change_seqs)
-    return max((list_seq for list_seq in list_seqs if list_seq <= seq), default=0)

@@ -1,8 +1,9 @@
 """Render the preview of a room list, with its effects on the term and on other terms."""
 
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import date
+from hashlib import sha256
 from typing import Final, NamedTuple
 
 from starlette.datastructures import FormData
@@ -12,6 +13,7 @@ from starlette.responses import Response
 from nodes.config.cluster import ClusterConfig
 from ops.config.time_zone import today
 from ops.services.errors import InvalidInput
+from ops.services.terms.concurrent_lists import changes_any_room, find_overlaps
 from ops.services.terms.later_terms import find_compared_term, plan_later_terms
 from ops.services.terms.lifecycle import should_become_current
 from ops.services.terms.opening import (
@@ -25,7 +27,7 @@ from ops.services.terms.renames import RoomListChange
 from ops.services.terms.years import find_year_additions
 from ops.text.diagnostics import diagnostics_in_words
 from ops.text.room_ranges import TO
-from ops.text.term_labels import term_label
+from ops.text.term_labels import term_in_sentence, term_label
 from ops.text.translations import Translations
 from ops.web.actions.commands import operator_principal
 from ops.web.rooms.pages.administration.overlapping_terms import (
@@ -46,6 +48,7 @@ SEPARATOR: Final = "\t"
 
 LATER_TERMS_FIELD: Final = "posteriores"
 USE_TERM_FIELD: Final = "usar"
+_EFFECTS_FIELD: Final = "efectos"
 
 
 class LaterTermEffects(NamedTuple):
@@ -88,7 +91,8 @@ def render_preview(
     if form is not None:
         context["earlier_form"] = {name: form.getlist(name) for name in form}
     if (catalog := pending.catalog(history)) is not None:
-        context |= _describe_effects(history, config, TermRoomList(pending.term, catalog), pending.since, translate)
+        effects = _describe_effects(history, config, TermRoomList(pending.term, catalog), pending.since, translate)
+        context |= {**effects, "effects_digest": _digest_of(effects)}
     return render_template(
         request,
         "rooms/room_list.html",
@@ -103,6 +107,34 @@ def render_preview(
         is_operator=operator_principal(current_user(request)) is not None,
         **context,
     )
+
+
+def describe_outdated_preview(
+    history: RequestHistory,
+    config: ClusterConfig,
+    pending: PendingList,
+    lists: Sequence[TermRoomList],
+    form: FormData,
+    displayed_seq: int,
+    translate: Translations,
+) -> str:
+    """Return why the user must confirm again, or "" if saving these lists does what the preview showed."""
+    if displayed_seq == history.seq or not changes_any_room(history, lists):  # or the form was sent twice
+        return ""
+    reasons = []
+    for note in find_overlaps(history, lists, displayed_seq):
+        term = term_in_sentence(str(note.values["term"]), translate)
+        reasons.append(translate(note.key, **{**note.values, "term": term}))
+    if not reasons and _EFFECTS_FIELD in form:
+        rooms = TermRoomList(pending.term, lists[0].catalog)
+        if form[_EFFECTS_FIELD] != _digest_of(_describe_effects(history, config, rooms, pending.since, translate)):
+            reasons.append(translate("room_lists.preview_changed"))
+    return " ".join([*reasons, translate("room_lists.confirm_again")]) if reasons else ""
+
+
+def _digest_of(effects: Mapping[str, object]) -> str:
+    shown = effects["changes"], effects["other_terms"], effects["later_terms"]
+    return sha256(repr(shown).encode()).hexdigest()
 
 
 def _describe_upload(upload: CatalogUpload, translate: Translations) -> dict[str, object]:

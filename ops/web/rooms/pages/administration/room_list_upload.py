@@ -78,6 +78,7 @@ def build_routes(
             is_new_term=term not in follower.history.terms,
             is_first_list=not find_source_term(follower.history),
             earlier_form=parse_qs(str(form.get("pendientes", ""))),
+            read_seq=follower.history.seq,
         )
         row_count = len(room_import.rooms) + len(room_import.problems)
         key = pending_lists.store(catalog_upload, estimate_parsed_bytes(file.data, row_count))
