@@ -2,11 +2,13 @@
 
 from collections.abc import Sequence
 
+from ops.services.terms.later_terms import find_compared_term
 from ops.services.terms.opening import TermRoomList, describe_differences
 from ops.services.terms.room_changes import RoomRevision, apply_room_changes, find_room_changes
 from ops.text.translations import Translations
 from projections.rooms.domain.catalog import SEATS_MAX, Catalog, Room
 from projections.rooms.domain.name_matching import find_renamed_rooms, normalize_name
+from projections.rooms.history.store import RequestHistory
 
 
 def propose_joined_changes(old: Catalog, rooms: TermRoomList, *, losses_only: bool = False) -> list[RoomRevision]:
@@ -35,6 +37,16 @@ def propose_joined_changes(old: Catalog, rooms: TermRoomList, *, losses_only: bo
         if (proposed := joined._replace(seats=seats, labels=labels)) != joined:
             proposals.append(RoomRevision(joined, proposed))
     return proposals
+
+
+def find_outdated_joined_rooms(history: RequestHistory, rooms: TermRoomList) -> list[RoomRevision]:
+    """Return the losses that a file gives to parts, but not to their joined rooms.
+
+    The user must correct the file or confirm it. A change that is not in the file would be reverted by the next import.
+    """
+    if compared_term := find_compared_term(history, rooms.term):
+        return propose_joined_changes(history.terms[compared_term].catalog, rooms, losses_only=True)
+    return []
 
 
 def with_joined_changes(rooms: TermRoomList, changes: Sequence[RoomRevision]) -> TermRoomList:

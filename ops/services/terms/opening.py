@@ -9,7 +9,7 @@ from ops.services.errors import InvalidInput
 from ops.text.translations import Translations
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.headcount import unseated_people
-from projections.rooms.domain.name_matching import find_similar_term
+from projections.rooms.domain.name_matching import find_similar_term, normalize_name
 from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.domain.years import first_day_in_name
 from projections.rooms.events import SAMPLES_REPLACED
@@ -70,8 +70,7 @@ def preview_room_list(history: RequestHistory, rooms: TermRoomList, translate: T
     changes = preview_catalog(history, *rooms)
     lines = {}
     if changes is not None:
-        new_ids = {**changes.renamed, **changes.questions}  # the list is refused unless the user confirms them all
-        lines = _describe_changes(history, rooms.term, rooms.catalog, new_ids, translate)
+        lines = _describe_changes(history, rooms.term, rooms.catalog, changes.renamed, translate)
     return RoomListEffects(changes, list(filter(None, losing)), lines)
 
 
@@ -141,6 +140,8 @@ def _unsuited_classes(
             if 0 < seats < students and seats != old_seats:  # 0 is an unknown capacity
                 problems.append(translate("imports.room_too_small", room=name, students=students, seats=seats))
             for feature in section.fit.needs:
+                if normalize_name(feature) == normalize_name(old_id):  # the class asked for this very room
+                    continue
                 if has_feature(old, old_position, feature) and not has_feature(new, position, feature):
                     problems.append(translate("terms.lacks_feature", room=name, feature=feature))
         headcount = history.booking_by_number(section.request).headcount

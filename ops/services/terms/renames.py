@@ -21,11 +21,10 @@ from ops.services.terms.room_names import (
     find_evident_renames,
     parts_in_name,
     rooms_by_name,
-    rooms_only_in,
 )
 from ops.text.translations import Translations, get_translations
 from projections.rooms.domain.catalog import Catalog, CatalogInvalid
-from projections.rooms.domain.name_matching import find_renamed_rooms, guess_renamed_rooms, normalize_name
+from projections.rooms.domain.name_matching import find_renamed_rooms, normalize_name
 from projections.rooms.domain.years import YEAR_LENGTH
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.term_order import upcoming_terms, upcoming_years
@@ -108,30 +107,17 @@ class RoomListChange:
                 raise TwoRoomNames(conflicts[0])
             self.plan(all_terms=True)  # raises the error for a conflict that the option would not resolve
             raise TwoRoomNames(conflicts[0], "room_names.rename_everywhere")
-        return self._own_rooms(all_terms=all_terms), steps
+        return self.own_rooms(all_terms=all_terms), steps
 
     def _added_conflicts(self, steps: Iterable[RenameStep]) -> list[NameConflict]:
         changed_terms = {step.term.name: step.term for step in steps} | {self._term.name: self._term}
         return list(added_conflicts(self._before, self._before.with_terms(*changed_terms.values()), changed_terms))
 
-    def added_conflicts(self) -> list[NameConflict]:
-        return self._added_conflicts(self._other_steps(all_terms=False))
-
-    def possible_renames(self) -> dict[str, str]:
-        """Guess the new names of the rooms that the list removes, but that an overlapping term still has."""
-        old = self._old_term.catalog
-        new = self._term.catalog
-        if old.is_sample:
-            return {}
-        other_names = set[str]()
-        for term in self._before.overlapping(self._term):
-            other_names.update(rooms_by_name(term.catalog))
-        shared_names = [room.id for room in rooms_only_in(old, new) if room.id in other_names]
-        return guess_renamed_rooms(old, new, dict(self._own_rooms(all_terms=True).renamed), shared_names)
-
-    def _own_rooms(self, *, all_terms: bool) -> TermRoomList:
+    def own_rooms(self, *, all_terms: bool) -> TermRoomList:
         """Return this term's list with all its renames, so that its rooms keep their bookings and closures."""
-        new_names = self._names_for(self._old_term.catalog, all_terms=all_terms) | self._new_names
+        old = self._old_term.catalog
+        new_names = self._names_for(old, all_terms=all_terms) | self._new_names
+        new_names = _reordered_joined_names(old, self._term.catalog) | new_names
         return self._rooms._replace(renamed=tuple(new_names.items()))
 
     def _other_steps(self, *, all_terms: bool) -> list[RenameStep]:
@@ -166,6 +152,30 @@ def _terms_sharing_names(
         found |= {other.name: other for other in overlapping}
         pending += overlapping
     return [other for other in found.values() if other.name != term.name and not other.catalog.is_sample]
+
+
+def with_present_names(history: RequestHistory, config: ClusterConfig, rooms: TermRoomList) -> TermRoomList:
+    """Rename the rooms that a term's first list, which may be a copy of an old one, has under former names.
+
+    The result's `renamed` has only these rooms. Raises InvalidInput.
+    """
+    unchanged = rooms._replace(renamed=())
+    if rooms.term in history.terms and not history.terms[rooms.term].catalog.is_sample:
+        return unchanged
+    names = RoomNames.of(history)
+    other_terms = _terms_sharing_names(history, config, names, RoomsOfTerm(rooms.term, rooms.catalog, None))
+    names_in_use = {name for term in other_terms for name in rooms_by_name(term.catalog)}
+    latest_names: dict[tuple[str, str], str] = {}
+    for room, new_name in reversed(names.renames):
+        latest_names.setdefault((room.building, room.id), latest_names.get((room.building, new_name), new_name))
+    free_names = names_in_use - rooms_by_name(rooms.catalog).keys()
+    intended_names = {new for _, new in rooms.renamed}
+    new_names = {}
+    for room in rooms.catalog.single_rooms:
+        new_name = latest_names.get((room.building, room.id), "")
+        if new_name in free_names and room.id not in names_in_use and room.id not in intended_names:
+            new_names[room.id] = new_name
+    return rename_rooms(history, rooms, new_names) if new_names else unchanged
 
 
 def rename_rooms(history: RequestHistory, rooms: TermRoomList, new_names: Mapping[str, str]) -> TermRoomList:
@@ -216,6 +226,14 @@ def _new_joined_names(catalog: Catalog, listed: Catalog, new_names: Mapping[str,
         if new_name not in rooms_by_name(catalog) and new_name not in joined_names.values():
             joined_names[room.id] = new_name
     return joined_names
+
+
+def _reordered_joined_names(catalog: Catalog, listed: Catalog) -> dict[str, str]:
+    """Return the new names of the joined rooms that keep their parts, such as `B+A` for `A+B`."""
+    old_rooms = rooms_by_name(catalog)
+    added = {frozenset(room.parts): room.id for room in listed.current_rooms if room.parts and room.id not in old_rooms}
+    removed = (room for room in catalog.current_rooms if room.id not in rooms_by_name(listed))
+    return {room.id: added[frozenset(room.parts)] for room in removed if frozenset(room.parts) in added}
 
 
 def _renamed_catalog(catalog: Catalog, new_names: Mapping[str, str]) -> Catalog:

@@ -72,7 +72,7 @@ def find_changes_since(history: RequestHistory, name: str, first_day: date) -> l
     """
     source = history.terms[name]
     source_calendar = source.calendar_at(history.seq)
-    lists: list[tuple[int, Catalog, Catalog, bool]] = []
+    lists: list[tuple[int, Catalog, Catalog, Mapping[str, str], bool]] = []
     for term in list(history.terms.values()):  # a copy, because another thread may apply an event
         calendar = term.calendar_at(history.seq)
         is_earlier = calendar and source_calendar and calendar.last < source_calendar.first
@@ -84,14 +84,18 @@ def find_changes_since(history: RequestHistory, name: str, first_day: date) -> l
                 continue
             is_first_list = seq == term.opened_seq or term.catalog_at(seq - 1).is_sample
             if not is_first_list:
-                lists.append((seq, term.catalog_at(seq - 1), term.catalog_at(seq), is_later))
+                lists.append((seq, term.catalog_at(seq - 1), term.catalog_at(seq), term.renames_at(seq), is_later))
             elif not is_year(history, term.name):  # a year's first list is only a copy
-                lists.append((seq, source.catalog_at(seq), term.catalog_at(seq), is_later))
+                lists.append((seq, source.catalog_at(seq), term.catalog_at(seq), {}, is_later))
     changes = []
-    for _, old, new, is_later in sorted(lists, key=lambda entry: entry[0]):
-        for change in find_room_changes(old, new):
+    # Newest first, so that each change gets the name that its room has today.
+    latest_names: dict[str, str] = {}
+    for _, old, new, renames, is_later in sorted(lists, key=lambda entry: entry[0], reverse=True):
+        for old_room, new_room in find_room_changes(old, new, renames.items()):
+            change = RoomRevision(old_room, new_room._replace(id=latest_names.get(new_room.id, new_room.id)))
             changes.append(change.limited_to(source.catalog) if is_later else change)
-    return changes
+        latest_names |= {old_name: latest_names.get(new_name, new_name) for old_name, new_name in renames.items()}
+    return changes[::-1]
 
 
 def apply_room_changes(catalog: Catalog, changes: Sequence[RoomRevision]) -> Catalog:

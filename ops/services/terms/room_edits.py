@@ -94,6 +94,15 @@ def require_editable_room(history: RequestHistory, term: str, name: str) -> Room
     return room
 
 
+def find_earlier_room(history: RequestHistory, term: str, room: Room, seq: int) -> Room:
+    """Return a room as it was after event `seq`, or as it is if the term did not have it yet."""
+    term_history = history.terms[term]
+    for position, earlier in enumerate(term_history.catalog_at(seq).rooms):
+        if term_history.latest_id(position, seq) == room.id:
+            return earlier
+    return room
+
+
 def possible_owners(config: ClusterConfig, room: Room) -> Mapping[int, str]:
     """Return the faculties for which a room can be reserved. A joined room has the reservations of its parts."""
     return {} if room.parts else config.faculty_names() | dict(room.kept_for)

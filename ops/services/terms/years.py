@@ -16,6 +16,7 @@ from ops.services.terms.date_preview import has_bookings
 from ops.services.terms.list_commands import plan_room_lists
 from ops.services.terms.name_conflicts import TwoRoomNames
 from ops.services.terms.opening import TermRoomList
+from ops.services.terms.renames import with_present_names
 from ops.services.terms.room_changes import apply_room_changes, find_changes_since
 from ops.services.terms.room_names import NameConflict, RoomNames, RoomsOfTerm, rooms_by_name
 from ops.services.terms.term_dates import find_term_calendar
@@ -146,7 +147,7 @@ def rooms_of_new_year(history: RequestHistory, config: ClusterConfig, year: Year
     """Return the rooms with which a year would be opened. Raises InvalidInput if it cannot be opened."""
     terms = dated_terms(history, config.current_term)
     overlapping = [name for name, calendar in terms.items() if calendar.overlaps(year.calendar)]
-    return _rooms_for_year(history, year, overlapping)
+    return _rooms_for_year(history, config, year, overlapping)
 
 
 def _rules_to_copy(history: RequestHistory, year: Year, catalog: Catalog) -> TermRules:
@@ -157,9 +158,11 @@ def _rules_to_copy(history: RequestHistory, year: Year, catalog: Catalog) -> Ter
     return copied_rules(history, year.source, catalog)._replace(open_to=OPERATORS)
 
 
-def _rooms_for_year(history: RequestHistory, year: Year, overlapping: Sequence[str]) -> Catalog:
+def _rooms_for_year(history: RequestHistory, config: ClusterConfig, year: Year, overlapping: Sequence[str]) -> Catalog:
     """Return the rooms of a new year. Raises TwoRoomNames if two of its terms name a room differently."""
     catalog = _merge_rooms_of_terms(history, year, overlapping)
+    # The source may be closed, and has then missed the renames since.
+    catalog = with_present_names(history, config, TermRoomList(year.name, catalog)).catalog
     # The source is usually the running term, which does not get the changes that are made for later terms.
     return apply_room_changes(catalog, find_changes_since(history, year.source, year.calendar.first))
 

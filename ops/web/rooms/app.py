@@ -118,7 +118,7 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
             *term_rules.build_routes(config, follower, map_builder, commands),
             *terms.build_routes(follower, map_builder, commands, config, FileStore(directory), room_lists),
             *room_list.build_routes(follower, commands, config, room_lists),
-            *room_edit.build_routes(config, follower.history, room_lists),
+            *room_edit.build_routes(config, follower, room_lists),
             *removed_rooms.build_routes(config, follower.history),
             *new_term.build_routes(config, follower.history, commands),
             *file_downloads.build_routes(config, follower, FileStore(directory), uploads),

@@ -4,20 +4,18 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from projections.rooms.domain.catalog import Catalog, CatalogInvalid
-from projections.rooms.domain.name_matching import find_renamed_rooms, guess_renamed_rooms
+from projections.rooms.domain.name_matching import find_renamed_rooms
 from projections.rooms.history.store import RequestHistory
 
 
 class CatalogPreview(NamedTuple):
     """The effect of a new room list on an open term.
 
-    `renamed` maps old to new ids for definite renames. `questions` does the same for probable renames of occupied
-    rooms, which a user must confirm. If the term has the sample rooms (`is_sample`), `losing` counts the requests that
+    `renamed` maps old to new ids. If the term has the sample rooms (`is_sample`), `losing` counts the requests that
     would lose their rooms.
     """
 
     renamed: Mapping[str, str]
-    questions: Mapping[str, str]
     is_sample: bool
     losing: int
 
@@ -30,15 +28,11 @@ def preview_catalog(
     if term is None or term.closed_seq is not None:
         return None
     old_catalog = term.catalog
-    holders = sorted(past.room_occupants(term, past.seq))
     said = tuple(said)
     names = find_renamed_rooms(old_catalog, listed, said)
     if old_catalog.is_sample:
-        return CatalogPreview(names, {}, is_sample=True, losing=len(requests_losing_rooms(past, name, listed, said)))
-    occupied_rooms = [old_catalog.ids[holder.position] for holder in holders]
-    return CatalogPreview(
-        names, guess_renamed_rooms(old_catalog, listed, names, occupied_rooms), is_sample=False, losing=0
-    )
+        return CatalogPreview(names, is_sample=True, losing=len(requests_losing_rooms(past, name, listed, said)))
+    return CatalogPreview(names, is_sample=False, losing=0)
 
 
 def find_blocked_rooms(

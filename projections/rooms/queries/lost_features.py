@@ -5,6 +5,7 @@ from typing import NamedTuple
 
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.dated_times import DatedTimes
+from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CONFIRMED
@@ -33,6 +34,9 @@ def find_lost_features(history: RequestHistory, term_name: str) -> Iterator[Lost
                 continue
             earlier_catalogs = [term.catalog_at(seq - 1) for seq in change_seqs if _had_room(booking, position, seq)]
             lost = [need for need in lacking if any(has_feature(old, position, need) for old in earlier_catalogs)]
+            # A booking that asked for the room by name has lost nothing through a rename.
+            former_names = {normalize_name(old.ids[position]) for old in earlier_catalogs}
+            lost = [need for need in lost if normalize_name(need) not in former_names]
             if lost:
                 yield LostFeatures(booking, catalog.rooms[position], tuple(lost), booking.dated_times(times))
 

@@ -138,7 +138,7 @@ def edit(
     for kind, lines in preview_room_list(history, lists.own, translate).lines_by_kind.items():
         heading = translate(f"terms.{kind}", count=len(lines))
         echo("\n  ".join([f"{heading}:", *map(printable_text, lines)]), err=output == JSON)
-    print_renames(lists.renames)
+    print_renames(lists)
     print_later_changes(history, lists.others)
     note_ended_undos(history, lists.own, lists.others)
     sender = RoomListSender(cluster, config, principal, history, rooms, plan_lists)

@@ -8,16 +8,19 @@ from ops.config.command_lines import pasteable_command, pasteable_option
 from ops.config.time_zone import today
 from ops.services.terms.opening import TermRoomList, ends_import_undo, preview_room_list
 from ops.services.terms.removed_rooms import find_removed_rooms, propose_closures
-from ops.services.terms.renames import RenameStep
+from ops.services.terms.term_lists import TermLists
 from ops.services.terms.years import find_year_additions
 from ops.text.formatting import printable_text
 from ops.text.translations import get_translations
 from projections.rooms.history.store import RequestHistory
 
 
-def print_renames(steps: Sequence[RenameStep]) -> None:
-    for step in steps:
-        echo(printable_text(f"Also rename {step.describe(get_translations('en'), for_command=True)}"), err=True)
+def print_renames(lists: TermLists) -> None:
+    translate = get_translations("en")
+    for old, new in lists.former_names:
+        echo(printable_text(f"note: {translate('room_names.former', old=old, now=new)}"), err=True)
+    for step in lists.renames:
+        echo(printable_text(f"Also rename {step.describe(translate, for_command=True)}"), err=True)
 
 
 def print_later_changes(history: RequestHistory, steps: Sequence[TermRoomList]) -> None:

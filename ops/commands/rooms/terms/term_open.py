@@ -28,33 +28,34 @@ from ops.commands.rooms.terms.room_list_notes import (
     note_ended_undos,
     note_removed_rooms,
     print_later_changes,
+    print_renames,
 )
+from ops.commands.rooms.terms.room_list_prompts import ask_about_renames, ask_to_keep_joined_rooms
 from ops.commands.rooms.terms.side_effects import with_side_effects
 from ops.commands.terminal.abbreviations import room_list
-from ops.commands.terminal.confirmation import ask_confirmation, yes_option
+from ops.commands.terminal.confirmation import yes_option
 from ops.commands.terminal.options import FILE_THERE, NAME, cluster_options
 from ops.commands.terminal.output import output_option
 from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions
 from ops.config.command_lines import pasteable_command, pasteable_option
-from ops.config.time_zone import today
 from ops.errors import REFUSED, OperationError
 from ops.services.logged_settings import current_configuration
 from ops.services.server_requests import send_directory_change
-from ops.services.terms.later_terms import plan_later_terms
+from ops.services.terms.joined_rooms import find_outdated_joined_rooms
 from ops.services.terms.lifecycle import should_become_current
 from ops.services.terms.opening import (
     TermRoomList,
     allocations_released_by,
     preview_room_list,
 )
+from ops.services.terms.rename_questions import find_rename_questions
 from ops.services.terms.renames import RoomListChange
 from ops.services.terms.term_lists import plan_term_lists
 from ops.text.formatting import format_count, printable_text
 from ops.text.output_formats import JSON, TABLE
 from ops.text.translations import get_translations
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.catalog_preview import CatalogPreview
 from projections.rooms.queries.requests import RequestLifecycle
 
 Names = tuple[tuple[str, str], ...]
@@ -96,7 +97,9 @@ def _parse_rename(value: str) -> tuple[str, str]:
     metavar="OLD=NEW",
     help="The room OLD is named NEW in the file. May be repeated.",
 )
-@click.option("--all-terms", is_flag=True, help="Give the rooms the file's names in overlapping terms too.")
+@click.option("--not-renamed", is_flag=True, help="The other rooms that the file lacks were removed, not renamed.")
+@click.option("--all-terms", is_flag=True, help="Give the file's names to the rooms that other terms name differently.")
+@click.option("--keep-joined", is_flag=True, help="Accept joined rooms that keep seats or features that a part loses.")
 @click.option(
     "--later-terms/--this-term",
     default=True,
@@ -111,7 +114,9 @@ def open_term(
     name: str,
     file: Path,
     renamed: Names,
+    not_renamed: bool,
     all_terms: bool,
+    keep_joined: bool,
     later_terms: bool,
     keep_allocations: bool,
     yes: bool,
@@ -126,13 +131,12 @@ def open_term(
     rooms, whose allocations are released and listed (in JSON, under `released`).
 
     The command shows how the file is interpreted, as `aulario room check` does, which rooms change, and which classes
-    then lack seats or a required feature. It asks for confirmation, and also if an allocated room seems to have been
-    renamed; with --yes, use --renamed instead.
+    then lack seats or a required feature. It asks for confirmation. If the file removes a room and adds a similar one,
+    it also asks whether that is a rename; with --yes, pass --renamed or --not-renamed.
 
-    A room must have one name in terms that overlap, so a file that would give it another is refused. --all-terms
-    renames it in each of those terms. New rooms are also added to the years that TERM overlaps. All terms change
-    together, or none does. If someone else changes the rooms meanwhile, both changes are kept; if they concern the same
-    room, the command asks again, or refuses with --yes.
+    A rename applies to the other terms and to the time between terms too, even with --this-term. A file is refused if
+    it names a room differently from an overlapping term, unless you pass --all-terms. New rooms are also added to the
+    years that TERM overlaps.
 
     Changed seats, features and reservations are copied to the later terms and to the years, unless you pass
     --this-term. No room is removed from them. The command needs an up-to-date log on this machine.
@@ -144,7 +148,7 @@ def open_term(
     Examples:
       aulario term open 2037-2 --rooms rooms.xlsx --dir cluster
       aulario term open 2037-2 --rooms rooms.csv --kind "Workshop=lab" --yes -o json
-      aulario term open 2037-2 --rooms rooms.csv --renamed "Oak=Oak Hall" --all-terms
+      aulario term open 2037-2 --rooms rooms.csv --renamed "Oak=Oak Hall"
       aulario term open 2037-2 --rooms rooms.csv --this-term
     """
     config = current_configuration(cluster, local_log(cluster))
@@ -154,28 +158,35 @@ def open_term(
         print_room_file_summary(file, room_import)
     if room_import.catalog is None:
         raise OperationError(f"{file}: {format_count(len(room_import.problems), 'problem')}; nothing was sent", REFUSED)
-    rooms = TermRoomList(name, room_import.catalog, renamed)
     history = local_log(cluster).current()
+    rooms = TermRoomList(name, room_import.catalog, renamed)
+    if not not_renamed:
+        known_rooms = RoomListChange(history, config, rooms).own_rooms(all_terms=all_terms)
+        questions = find_rename_questions(history, known_rooms)
+        confirmed = ask_about_renames(questions, yes=yes)
+        renamed = (*renamed, *confirmed)
+        not_renamed = len(confirmed) < len(questions)
+    rooms = rooms._replace(renamed=renamed)
+    plan_lists = partial(plan_term_lists, all_terms=all_terms, later_terms=later_terms)
+    lists = plan_lists(history, config, rooms)
+    rooms, steps = lists.own, lists.others
     effects = preview_room_list(history, rooms, get_translations("en"))
     if effects.changes is not None and not effects.changes.is_sample:
         for kind, lines in effects.lines_by_kind.items():
             heading = get_translations("en")(f"terms.{kind}", count=len(lines))
             echo("\n  ".join([f"{heading}:", *map(printable_text, lines)]), err=output == JSON)
-    if effects.changes is not None and not yes:
-        if effects.changes.is_sample and not keep_allocations:
-            _print_requests_losing_rooms(effects.losing, output)
-            keep_allocations = not effects.losing  # the user is about to agree to a change that releases nothing
-        renamed = (*renamed, *_confirm_renames(effects.changes))
-    rooms = rooms._replace(renamed=renamed)
+    elif effects.changes is not None and not yes and not keep_allocations:
+        _print_requests_losing_rooms(effects.losing, output)
+        keep_allocations = not effects.losing  # the user is about to agree to a change that releases nothing
+    if not keep_joined and (joined_changes := find_outdated_joined_rooms(history, rooms)):
+        ask_to_keep_joined_rooms(joined_changes, yes=yes)
+        keep_joined = True
     common_options = cluster.cluster_flag, principal_retry_option(principal)
-    rooms, steps = _compare_with_other_terms(RoomListChange(history, config, rooms), all_terms)
-    if later_terms:
-        steps = plan_later_terms(history, config, rooms, today(), steps)
-        print_later_changes(history, steps)
+    print_renames(lists)
+    print_later_changes(history, steps)
     note_ended_undos(history, rooms, steps)
     note_removed_rooms(history, config, rooms, *common_options)
     is_first_term = should_become_current(history, config, name)
-    plan_lists = partial(plan_term_lists, all_terms=all_terms, later_terms=later_terms)
     sender = RoomListSender(cluster, config, principal, history, rooms, plan_lists, may_release=not keep_allocations)
     retry_command = pasteable_command(
         "term open",
@@ -183,7 +194,9 @@ def open_term(
         pasteable_option("--rooms", file),
         *pasteable_room_options(room_import, **read_options),
         *(pasteable_option("--renamed", f"{old}={new}") for old, new in renamed),
+        "--not-renamed" if not_renamed else "",
         "--all-terms" if all_terms else "",
+        "--keep-joined" if keep_joined else "",
         "" if later_terms else "--this-term",
         "--keep-allocations" if keep_allocations else "",
         "--forget-answers" if read_options["forget_answers"] else "",
@@ -208,18 +221,6 @@ def open_term(
     sender.confirm_and_send(question, yes, ReplyOptions(retry_command, cluster, output), finish)
 
 
-def _compare_with_other_terms(change: RoomListChange, all_terms: bool) -> tuple[TermRoomList, Sequence[TermRoomList]]:
-    """Return the term's list, and print and return the renames in other terms. Raises TwoRoomNames."""
-    rooms, steps = change.plan(all_terms=all_terms)
-    for step in steps:
-        echo(printable_text(f"Also rename {step.describe(get_translations('en'), for_command=True)}"), err=True)
-    for old, new in change.possible_renames().items():
-        options = f"{pasteable_option('--renamed', f'{old}={new}')} --all-terms"
-        note = f"note: an overlapping term still has {old}; if {new} is the same room, use {options}"
-        echo(printable_text(note), err=True)
-    return rooms, [step.rooms for step in steps]
-
-
 def _print_requests_losing_rooms(lifecycles: Sequence[RequestLifecycle], output: str) -> None:
     loss_text = (
         f": {format_count(len(lifecycles), 'request')} {'loses its' if len(lifecycles) == 1 else 'lose their'} rooms"
@@ -227,22 +228,6 @@ def _print_requests_losing_rooms(lifecycles: Sequence[RequestLifecycle], output:
     echo(f"These rooms replace the sample rooms{loss_text if lifecycles else ''}.", err=True)
     for lifecycle in lifecycles:
         echo(f"  {describe_allocation(lifecycle)}", err=output == JSON)
-
-
-def _confirm_renames(preview: CatalogPreview) -> Names:
-    """Ask the user to confirm apparent room renames.
-
-    Return the confirmed (old, new) names. Raise click.UsageError if there is no terminal to ask on.
-    """
-    questions = [(printable_text(old), printable_text(new)) for old, new in preview.questions.items()]
-    if len(questions) == 1:
-        [(old, new)] = questions
-        ask_confirmation(f"Was the allocated room {old} renamed to {new}?", yes=False)
-    elif questions:
-        for old, new in questions:
-            echo(f"  {old} -> {new}", err=True)
-        ask_confirmation(f"Were these {len(questions)} allocated rooms renamed as shown?", yes=False)
-    return tuple(preview.questions.items())
 
 
 def describe_allocation(lifecycle: RequestLifecycle) -> str:

@@ -14,7 +14,7 @@ from ops.services.errors import InvalidInput
 from ops.services.terms.list_commands import is_stale_list, plan_room_lists
 from ops.services.terms.name_conflicts import TwoRoomNames, conflict_in_words
 from ops.services.terms.opening import TermRoomList, check_new_term_name, find_source_term
-from ops.services.terms.renames import RoomListChange
+from ops.services.terms.term_lists import plan_term_lists
 from ops.services.terms.years import with_year_additions
 from ops.web.actions.commands import CommandSender
 from ops.web.actions.page_action import PageAction
@@ -66,9 +66,11 @@ def build_routes(config: ClusterConfig, history: RequestHistory, sender: Command
         action = PageAction(request, "gave a term its rooms", term=name)
         catalog = history.terms[source].catalog
         try:  # the configuration may have dates for the term
-            rooms, _ = RoomListChange(history, config, TermRoomList(name, catalog)).plan(all_terms=False)
+            rooms = plan_term_lists(history, config, TermRoomList(name, catalog), later_terms=False).own
         except TwoRoomNames as error:
             return show_error(f"{conflict_in_words(error.conflict, translate)} {translate('new_term.two_names')}")
+        except InvalidInput as error:
+            return show_error(error.text(translate))
         plan = plan_room_lists(history, action.person.actor, with_year_additions(history, config, rooms))
         reply = await action.send(sender, plan.command, plan.role)
         if is_stale_list(reply) and name in history.terms:
@@ -76,7 +78,8 @@ def build_routes(config: ClusterConfig, history: RequestHistory, sender: Command
         if reply is None or isinstance(reply, Res):
             return show_error(translate("terms.unknown") if reply is None else refusal_in_words(reply, translate))
 
-        failure = await start_as_draft(request, sender, history, name, catalog, source if "reglas" in form else "")
+        rules_source = source if "reglas" in form else ""
+        failure = await start_as_draft(request, sender, history, name, rooms.catalog, rules_source)
         return failure or RedirectResponse(url_with_query(term_dates.PATH, query), 303)
 
     return [

@@ -3,15 +3,19 @@
 from datetime import date
 from typing import Final, NamedTuple, TypeAlias
 
+from starlette.datastructures import FormData
+
 from ops.lists.rooms import RoomImport
 from ops.services.terms.concurrent_lists import reapply_changes
 from ops.services.terms.opening import TermRoomList
-from ops.services.terms.room_changes import RoomRevision, apply_room_changes
+from ops.services.terms.rename_questions import find_rename_questions
+from ops.services.terms.room_edits import RoomEdit
 from ops.web.actions.uploads import FileReview, Uploads
-from projections.rooms.domain.catalog import Catalog
+from ops.web.rooms.pages.administration.rename_answers import RenameAnswers
 from projections.rooms.history.store import RequestHistory
 
 PATH: Final = "/periodos/lista"
+JOINED_FIELD: Final = "unidas"
 
 
 class CatalogUpload(NamedTuple):
@@ -35,28 +39,49 @@ class CatalogUpload(NamedTuple):
     def since(self) -> None:
         """A whole list applies from its term's first day."""
 
-    def catalog(self, history: RequestHistory) -> Catalog | None:
+    def rename_answers(self, history: RequestHistory, form: FormData) -> RenameAnswers:
+        rooms = self._newest_list(history)
+        return RenameAnswers.from_form([] if rooms is None else find_rename_questions(history, rooms), form)
+
+    def room_list(self, history: RequestHistory, form: FormData) -> TermRoomList | None:
+        """Return None if the file has problems."""
+        rooms = self._newest_list(history)
+        return rooms and rooms._replace(renamed=(*rooms.renamed, *self.rename_answers(history, form).renamed))
+
+    def _newest_list(self, history: RequestHistory) -> TermRoomList | None:
         """Return the file's rooms, with the changes that others have saved since the upload."""
         catalog = self.room_import.catalog
-        return catalog and reapply_changes(history, TermRoomList(self.term, catalog), self.read_seq).catalog
+        if catalog is None:
+            return None
+        return reapply_changes(history, TermRoomList(self.term, catalog), self.read_seq)
 
 
-class RoomEdit(NamedTuple):
+class PendingEdit(NamedTuple):
     """A change of one room in a term. `form_url` shows the typed values again, and `week_url` the room's week.
 
     Between terms, `since` is the day that the user came from, because a year begins before the terms within it.
+    `shown_seq` is the event after which the form showed the room.
     """
 
-    term: str
-    change: RoomRevision
+    edit: RoomEdit
+    shown_seq: int
     form_url: str
     week_url: str
     since: date | None
 
-    def catalog(self, history: RequestHistory) -> Catalog:
-        """Apply the change to the newest list, so that it does not revert what someone else has saved meanwhile."""
-        return apply_room_changes(history.terms[self.term].catalog, [self.change])
+    @property
+    def term(self) -> str:
+        return self.edit.term
+
+    def room_list(self, history: RequestHistory, form: FormData) -> TermRoomList:
+        """Raises InvalidInput."""
+        return self.edit.room_list(history, changes_joined=is_ticked(form, JOINED_FIELD))
 
 
-PendingList: TypeAlias = CatalogUpload | RoomEdit
+def is_ticked(form: FormData, name: str) -> bool:
+    """Return the state of a checkbox that is ticked until the user unticks it (`ticked_checkbox`)."""
+    return name in form or name not in form.getlist("casillas")
+
+
+PendingList: TypeAlias = CatalogUpload | PendingEdit
 PendingLists: TypeAlias = Uploads[PendingList]

@@ -14,9 +14,9 @@ from nodes.rooms.wire.messages import DirectoryRequest, Res
 from ops.errors import OperationError
 from ops.services.errors import InvalidInput
 from ops.services.terms.concurrent_lists import ATTEMPTS_MAX
+from ops.services.terms.joined_rooms import find_outdated_joined_rooms
 from ops.services.terms.lifecycle import plan_current_term
 from ops.services.terms.list_commands import is_stale_list, needs_upgraded_primary, plan_room_lists
-from ops.services.terms.opening import TermRoomList
 from ops.services.terms.removed_rooms import find_removed_rooms
 from ops.services.terms.term_lists import plan_term_lists
 from ops.services.terms.years import with_year_additions
@@ -26,11 +26,17 @@ from ops.web.actions.page_action import PageAction
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.administration.drafts import start_as_draft
-from ops.web.rooms.pages.administration.pending_lists import PATH, CatalogUpload, PendingList, PendingLists, RoomEdit
+from ops.web.rooms.pages.administration.pending_lists import (
+    JOINED_FIELD,
+    PATH,
+    CatalogUpload,
+    PendingEdit,
+    PendingList,
+    PendingLists,
+)
 from ops.web.rooms.pages.administration.removed_rooms import url_after_saving
 from ops.web.rooms.pages.administration.room_list_preview import (
     LATER_TERMS_FIELD,
-    SEPARATOR,
     USE_TERM_FIELD,
     describe_outdated_preview,
     offers_current_term,
@@ -71,18 +77,28 @@ def build_routes(
     async def save_lists(request: Request, form: FormData, pending: PendingList) -> Response | None:
         """Save the lists of all terms in one command. Return None if someone else has just changed one of them."""
         translate = translations_for(request)
-        catalog = pending.catalog(history)
-        if catalog is None:
-            raise HTTPException(404, translate("lists.gone"))
         show_problem = partial(render_preview, request, history, config, pending, form=form)
-        rooms = TermRoomList(pending.term, catalog, _confirmed_renames(form))
+        try:
+            rooms = pending.room_list(history, form)
+        except InvalidInput as error:
+            return show_problem(error.text(translate))
+        if rooms is None:
+            raise HTTPException(404, translate("lists.gone"))
+        if isinstance(pending, CatalogUpload):
+            answers = pending.rename_answers(history, form)
+            if not all(answers.values):
+                return show_problem(translate("room_names.unanswered"))
+            if answers.questions and answers.digest != form.get("previsto"):
+                return show_problem(is_revised=True)
+            if JOINED_FIELD not in form and find_outdated_joined_rooms(history, rooms):
+                return show_problem(translate("joined_rooms.unanswered"))
         displayed_seq = parse_displayed_seq(form, follower)
         displayed_losses = requests_losing_rooms(history, *rooms, displayed_seq)
         if not set(requests_losing_rooms(history, *rooms)) <= set(displayed_losses):
             return RedirectResponse(f"{request.url.path}?rechazo={CHANGED}", 303)
         action = PageAction(request, "gave a term its rooms", term=pending.term)
         try:
-            rooms, steps, _ = plan_term_lists(
+            rooms, steps, *_ = plan_term_lists(
                 history,
                 config,
                 rooms,
@@ -107,9 +123,9 @@ def build_routes(
             if answer is not None and (collision := rename_collision_in_words(answer.reason, translate)):
                 return show_problem(collision)
             return redirect_with_refusal(request.url.path, answer, translate)
-        if isinstance(pending, RoomEdit):
+        if isinstance(pending, PendingEdit):
             return RedirectResponse(pending.week_url, 303)
-        failure = await finish_upload(request, form, pending, catalog)
+        failure = await finish_upload(request, form, pending, rooms.catalog)
         return failure or RedirectResponse(url_after_saving(history, config, pending.term, removed_rooms), 303)
 
     async def finish_upload(
@@ -148,8 +164,3 @@ def build_routes(
         PageRoute(PATH + "/{key}", show_room_list, Access.STAFF),
         PageRoute(PATH + "/{key}", apply_room_list, Access.OPERATORS, methods=["POST"]),
     ]
-
-
-def _confirmed_renames(form: FormData) -> tuple[tuple[str, str], ...]:
-    names = [str(pair).partition(SEPARATOR) for pair in form.getlist("renombra")]
-    return tuple((old, new) for old, _, new in names if old and new)

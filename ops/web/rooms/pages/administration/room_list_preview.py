@@ -11,19 +11,21 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from nodes.config.cluster import ClusterConfig
-from ops.config.time_zone import today
 from ops.services.errors import InvalidInput
 from ops.services.terms.concurrent_lists import changes_any_room, find_overlaps
-from ops.services.terms.later_terms import find_compared_term, plan_later_terms
+from ops.services.terms.joined_rooms import describe_joined_change, find_outdated_joined_rooms
+from ops.services.terms.later_terms import find_compared_term
 from ops.services.terms.lifecycle import should_become_current
 from ops.services.terms.opening import (
     TermRoomList,
+    describe_differences,
     ends_import_undo,
     find_source_term,
     preview_room_list,
 )
 from ops.services.terms.removed_rooms import find_removed_rooms
 from ops.services.terms.renames import RoomListChange
+from ops.services.terms.term_lists import plan_later_changes
 from ops.services.terms.years import find_year_additions
 from ops.text.diagnostics import diagnostics_in_words
 from ops.text.room_ranges import TO
@@ -33,7 +35,7 @@ from ops.web.actions.commands import operator_principal
 from ops.web.rooms.pages.administration.overlapping_terms import (
     preview_other_terms,
 )
-from ops.web.rooms.pages.administration.pending_lists import CatalogUpload, PendingList, RoomEdit
+from ops.web.rooms.pages.administration.pending_lists import CatalogUpload, PendingEdit, PendingList
 from ops.web.rooms.pages.administration.removed_rooms import closure_offers
 from ops.web.rooms.pages.uploads.import_columns import ROOM_FILES
 from ops.web.rooms.pages.uploads.import_values import build_column_form
@@ -42,9 +44,6 @@ from ops.web.sessions import current_user
 from projections.rooms.domain.catalog import Room
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.years import is_year
-
-SEPARATOR: Final = "\t"
-"""Separates a room's old and new id in a form field. Ids cannot contain it."""
 
 LATER_TERMS_FIELD: Final = "posteriores"
 USE_TERM_FIELD: Final = "usar"
@@ -80,19 +79,30 @@ def render_preview(
     pending: PendingList,
     error: str = "",
     form: FormData | None = None,
+    *,
+    is_revised: bool = False,
 ) -> Response:
-    """Render the preview. After a failed confirmation, `form` has the user's choices."""
+    """Render the preview. After a confirmation that failed or revised it, `form` has the user's choices."""
     translate = translations_for(request)
-    context: dict[str, object] = {"upload": None, "edit": None, "earlier_form": {}}
-    if isinstance(pending, RoomEdit):
-        context["edit"] = pending
-    else:
+    context: dict[str, object] = {"upload": None, "edit": None, "earlier_form": {}, "answers": None}
+    if isinstance(pending, CatalogUpload):
+        if form is None:
+            form = FormData([(name, value) for name, values in pending.earlier_form.items() for value in values])
         context |= _describe_upload(pending, translate)
-    if form is not None:
-        context["earlier_form"] = {name: form.getlist(name) for name in form}
-    if (catalog := pending.catalog(history)) is not None:
-        effects = _describe_effects(history, config, TermRoomList(pending.term, catalog), pending.since, translate)
+        context["answers"] = pending.rename_answers(history, form)
+    form = form or FormData()
+    context["earlier_form"] = {name: form.getlist(name) for name in form}
+    try:
+        rooms = pending.room_list(history, form)
+    except InvalidInput as refusal:  # a colleague has changed the list since the edit was checked
+        rooms = None
+        error = refusal.text(translate)
+    if isinstance(pending, PendingEdit):
+        context["edit"] = pending
+    if rooms is not None:
+        effects = _describe_effects(history, config, rooms, pending.since, translate)
         context |= {**effects, "effects_digest": _digest_of(effects)}
+        context |= _describe_questions(history, pending, rooms, translate)
     return render_template(
         request,
         "rooms/room_list.html",
@@ -101,7 +111,8 @@ def render_preview(
         key=request.path_params["key"],
         term=pending.term,
         is_year=is_year(history, pending.term),
-        has_list=catalog is not None,
+        has_list=rooms is not None,
+        is_revised=is_revised,
         offers_current_term=offers_current_term(history, config, pending),
         seq=history.seq,
         is_operator=operator_principal(current_user(request)) is not None,
@@ -126,7 +137,7 @@ def describe_outdated_preview(
         term = term_in_sentence(str(note.values["term"]), translate)
         reasons.append(translate(note.key, **{**note.values, "term": term}))
     if not reasons and _EFFECTS_FIELD in form:
-        rooms = TermRoomList(pending.term, lists[0].catalog)
+        rooms = pending.room_list(history, form) or lists[0]
         if form[_EFFECTS_FIELD] != _digest_of(_describe_effects(history, config, rooms, pending.since, translate)):
             reasons.append(translate("room_lists.preview_changed"))
     return " ".join([*reasons, translate("room_lists.confirm_again")]) if reasons else ""
@@ -141,7 +152,6 @@ def _describe_upload(upload: CatalogUpload, translate: Translations) -> dict[str
     room_import = upload.room_import
     return {
         "upload": upload,
-        "earlier_form": upload.earlier_form,
         "column_form": build_column_form(room_import.column_table.by_priority, ROOM_FILES, translate),
         "buildings": _building_rows(room_import.rooms),
         "notes": diagnostics_in_words(room_import.notes, translate),
@@ -149,24 +159,40 @@ def _describe_upload(upload: CatalogUpload, translate: Translations) -> dict[str
     }
 
 
+def _describe_questions(
+    history: RequestHistory, pending: PendingList, rooms: TermRoomList, translate: Translations
+) -> dict[str, object]:
+    overwritten = []
+    if isinstance(pending, CatalogUpload):
+        joined_changes = find_outdated_joined_rooms(history, rooms)
+    else:
+        joined_changes = pending.edit.joined_changes(history)
+        if change := pending.edit.overwritten_change(history):
+            overwritten = [f"{change.old.id} → {change.new.id}"] if change.old.id != change.new.id else []
+            overwritten += describe_differences(*change, translate)
+    return {
+        "joined": [describe_joined_change(change, translate) for change in joined_changes],
+        "overwritten": overwritten,
+    }
+
+
 def _describe_effects(
     history: RequestHistory, config: ClusterConfig, rooms: TermRoomList, since: date | None, translate: Translations
 ) -> dict[str, object]:
+    other_terms = preview_other_terms(history, config, rooms, translate)
+    rooms = RoomListChange(history, config, rooms).own_rooms(all_terms=False)
     effects, losing, changes = preview_room_list(history, rooms, translate)
-    # The list is refused unless the user confirms these renames.
-    rooms = rooms._replace(renamed=tuple(effects.questions.items()) if effects else ())
     source = "" if rooms.term in history.terms else find_source_term(history)
     rules = history.rules(source or rooms.term)
     if rules and effects:
-        new_ids = {**effects.renamed, **effects.questions}
-        rules = rules.with_room_list(history.terms[rooms.term].catalog, rooms.catalog, new_ids)
+        rules = rules.with_room_list(history.terms[rooms.term].catalog, rooms.catalog, effects.renamed)
     return {
         "effects": effects,
         "losing": losing,
         "changes": changes,
         "ends_undo": ends_import_undo(history, rooms),
         "ends_undo_in_year": any(ends_import_undo(history, each) for each in find_year_additions(history, rooms)),
-        "other_terms": preview_other_terms(history, RoomListChange(history, config, rooms), translate),
+        "other_terms": other_terms,
         "later_terms": _preview_later_terms(history, config, rooms, since, translate),
         "offers": closure_offers(history, config, rooms.term, find_removed_rooms(history, rooms), translate),
         "rules_source": source if rules else "",
@@ -178,7 +204,7 @@ def _preview_later_terms(
     history: RequestHistory, config: ClusterConfig, rooms: TermRoomList, since: date | None, translate: Translations
 ) -> LaterTermsPreview:
     try:
-        steps = plan_later_terms(history, config, rooms, today(), since=since)
+        steps = plan_later_changes(history, config, rooms, since=since)
     except InvalidInput as error:
         return LaterTermsPreview(problem=error.text(translate))
     has_several_years = sum(is_year(history, step.term) for step in steps) > 1

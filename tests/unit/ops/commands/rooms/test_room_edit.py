@@ -91,8 +91,30 @@ def test_bookings_closures_rules_and_joined_rooms_follow_a_rename(campus):
     assert check_rooms(campus.driver.batches) == []
 
 
-def test_repeated_rename_changes_nothing(campus):
+def test_class_that_asked_for_a_room_by_name_lacks_nothing_after_a_rename(campus):
     succeed(request("Art", "Ash", "Mo 8-10"))
+    assert "Art" not in succeed(edit("Ash", "--name", "Curie")).stdout
+    assert "Art" not in run_command("today").stdout
+    succeed(run_command("change", "Art", "--seats", 70))
+
+
+def test_year_that_is_opened_later_has_the_losses_of_a_renamed_room(campus):
+    succeed(run_command("term", "rules", "Spring", "--open-to", "operators"))
+    succeed(edit("Ash", "--seats", 70, "--term", "Spring"))
+    succeed(edit("Ash", "--name", "Curie"))
+    succeed(edit("Oak", "--name", "Gauss", "--features", "", "--keep-joined", "--term", "Spring"))
+    open_year()
+    assert [rooms_named(campus, name)["Year 2035-09-03"] for name in ("Curie", "Gauss")] == [(70,), (30,)]
+
+
+def test_term_that_is_opened_from_an_old_file_gets_the_present_name(campus):
+    succeed(edit("Oak", "--name", "Curie"))
+    succeed(edit("Curie", "--name", "Gauss"))
+    assert "Oak has been renamed to Gauss" in succeed(list_rooms("Next")).stderr
+    assert set(rooms_named(campus, "Gauss+Elm")) == {*DATES, "Next"}
+
+
+def test_repeated_rename_changes_nothing(campus):
     succeed(edit("Ash", "--name", "Curie"))
     seq = campus.history.seq
     succeed(edit("Ash", "--name", "Curie"))
@@ -162,3 +184,40 @@ def test_joined_room_of_a_later_term_loses_the_seats_of_its_part(campus):
     succeed(list_rooms("Spring", **{"Elm+Ash": "110,"}))
     succeed(edit("Ash", "--seats", 50, "--features", "piano"))
     assert rooms_named(campus, "Elm+Ash") == {"Spring": (80,)}
+
+
+@pytest.mark.parametrize(
+    ("options", "ash", "curie"),
+    [
+        (("--renamed", "Ash=Curie"), {}, dict.fromkeys(DATES, (70, "piano"))),
+        (("--renamed", "Ash=Curie", "--this-term"), {}, {"T": (70, "piano"), "Spring": (80,)}),
+        (("--not-renamed",), {"Spring": (80,)}, {"T": (70, "piano")}),
+    ],
+)
+def test_script_must_say_whether_a_list_renames_a_room(campus, options, ash, curie):
+    rows = {"Ash": None, "Curie": "70,piano"}
+    for other_options in ((), ("--all-terms",)):
+        assert "add --renamed Ash=Curie;" in refusal_of(campus, list_rooms, "T", *other_options, **rows)
+    succeed(list_rooms("T", *options, **rows))
+    assert (rooms_named(campus, "Ash"), rooms_named(campus, "Curie")) == (ash, curie)
+
+
+def test_several_renames_are_paired_by_their_seats(campus):
+    rows = {"Oak": None, "Ash": None, "Oak+Elm": None, "Curie": "80,", "Gauss": "30,pc", "Gauss+Elm": "60,pc"}
+    assert "--renamed Oak=Gauss --renamed Ash=Curie;" in refusal_of(campus, list_rooms, "T", **rows)
+
+
+def test_list_cannot_rename_a_room_to_another_one(campus):
+    assert "Elm is another room" in refusal_of(campus, list_rooms, "T", "--renamed", "Ash=Elm", Ash=None)
+
+
+@pytest.mark.parametrize(("row", "expected"), [("12,pc", "seats 60 → 42"), ("30,", "pc →")])
+def test_list_must_confirm_a_joined_room_that_keeps_what_its_part_loses(campus, row, expected):
+    assert expected in refusal_of(campus, list_rooms, "T", Oak=row)
+    succeed(list_rooms("T", "--keep-joined", Oak=row))
+    assert rooms_named(campus, "Oak+Elm")["T"] == (60, "pc")
+
+
+@pytest.mark.parametrize("rows", [{"Oak": "40,pc;piano"}, {"Oak": "12,", "Oak+Elm": "45,"}])
+def test_list_needs_no_confirmation_for_gains_or_a_corrected_joined_room(campus, rows):
+    succeed(list_rooms("T", **rows))
