@@ -28,7 +28,9 @@ def test_only_the_changed_values_are_copied(site, check_look):
     assert "Chemistry A" in page.find("#later-terms li", "Spring").text()
     assert "Year" not in page.text("main")
     check_look(page, "later-terms")
-    page.submit()
+    page.select("#renombra-1", "no")
+    for _ in ("preview with the answer", "save"):
+        page.submit()
     ash = room_in_terms(site, "Ash")
     assert [ash[term].labels for term in ("Spring", YEAR)] == [("piano", "projector"), ("projector",)]
     assert {(room.seats, room.kept_for[0].faculty_id) for room in ash.values()} == {(20, 1)}

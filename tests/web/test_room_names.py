@@ -98,7 +98,8 @@ def test_an_earlier_rename_is_remembered(registrar, old, new, is_booked):
     short = registrar.open([old])
     if is_booked:
         registrar.book(short, "Logic")
-    assert registrar.send_rooms(short, [new], "--renamed", f"{old}={new}").returncode == 0
+    renamed = ((old, new),) if is_booked else ()
+    registrar.send_unchecked(OpenRequest(f"rename {old}", short, catalog_of(new).rooms, renamed))
     page = registrar.site.browse(f"/periodos/fechas?periodo={short}", language="en")
     page.fill("#desde", OCTOBER[0])
     page.fill("#hasta", OCTOBER[1])
@@ -106,21 +107,16 @@ def test_an_earlier_rename_is_remembered(registrar, old, new, is_booked):
     assert f"“{new}” in term {short} are one room" in page.text("[role=alert]")
 
 
-def test_all_terms_follows_the_overlap_through_a_year(registrar):
+def test_a_rename_goes_to_the_year_and_to_all_later_terms(registrar):
     rooms = ["Oak", "Elm", "Oak+Elm"]
     terms = fall, _, spring = registrar.open(rooms, FALL), registrar.open_year(rooms), registrar.open(rooms, SPRING)
-    unrelated = registrar.open(rooms, ("2029-01-08", "2029-03-02"))
+    distant = registrar.open(rooms, ("2029-01-08", "2029-03-02"))
     registrar.book(spring, "Logic")
     registrar.book(spring, "Ethics")
     new_rooms = ["Curie", "Elm", "Curie+Elm"]
-    refused = registrar.send_rooms(fall, new_rooms, "--renamed", "Oak=Curie")
-    assert (refused.returncode, "--all-terms" in refused.stderr, "between terms" in refused.stderr) == (1, True, True)
-    assert registrar.rooms(fall) == rooms
-
-    result = registrar.send_rooms(fall, new_rooms, "--renamed", "Oak=Curie", "--all-terms")
+    result = registrar.send_rooms(fall, new_rooms, "--renamed", "Oak=Curie")
     assert result.returncode == 0, result.stderr
-    assert [registrar.rooms(term) for term in terms] == [new_rooms] * 3
-    assert registrar.rooms(unrelated) == rooms
+    assert [registrar.rooms(term) for term in (*terms, distant)] == [new_rooms] * 4
 
 
 def test_a_repeat_finishes_an_interrupted_rename(registrar):
@@ -175,11 +171,8 @@ def test_the_page_asks_about_a_room_that_only_another_term_has_booked(registrar,
     fall, short = registrar.open(["Cedar"], FALL), registrar.open(["Cedar"], OCTOBER)
     registrar.book(fall, "Logic")
     page = registrar.upload(short, ["Gauss"], language="es")
-    page.check("#possible-renames input")
-    assert page.submit().status == 400
-    assert (registrar.rooms(short), page.is_checked("#possible-renames input")) == (["Cedar"], True)
+    page.select("#renombra-1", "Gauss es el nuevo nombre de Cedar")
     check_look(page, "rename-in-all-terms")
-    page.check("[name=todos]")
     page.submit()
     assert registrar.rooms(fall) == registrar.rooms(short) == ["Gauss"]
 

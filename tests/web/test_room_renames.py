@@ -60,7 +60,7 @@ def test_renamed_room_cannot_be_booked_under_both_names(site):
     page.submit()
     open_year(site)
     when = "2027-02-03 14-15"
-    assert book(site, "Talk", YEAR, when, "Hopper") == "accepted"
+    assert book(site, "Talk", YEAR, when, "Hopper") == "ACCEPTED"
     for name in ("Hopper", "Oak"):
         site.run("request", name, 1, 0, "--faculty", 1, "--term", "Spring", "--when", when, "--need", name, code=1)
 

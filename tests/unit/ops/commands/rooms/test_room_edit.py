@@ -92,10 +92,10 @@ def test_bookings_closures_rules_and_joined_rooms_follow_a_rename(campus):
 
 
 def test_class_that_asked_for_a_room_by_name_lacks_nothing_after_a_rename(campus):
-    succeed(request("Art", "Ash", "Mo 8-10"))
+    succeed(request("Art", "Ash", "Mo 8-10", "--transaction-id", "art"))
     assert "Art" not in succeed(edit("Ash", "--name", "Curie")).stdout
     assert "Art" not in run_command("today").stdout
-    succeed(run_command("change", "Art", "--seats", 70))
+    succeed(run_command("change", "art", "--seats", 70))
 
 
 def test_year_that_is_opened_later_has_the_losses_of_a_renamed_room(campus):

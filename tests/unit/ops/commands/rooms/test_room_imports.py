@@ -168,11 +168,13 @@ def test_term_open_asks_whether_allocated_rooms_were_renamed(tmp_path: Path) -> 
     log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
     log.close()
     one_renamed = open_term_in_terminal(tmp_path, "2026-1", "Salón;Cupo\nA;40\nB Turing;40\n", b"y\nn\n")
-    questions = "Was the allocated room B renamed to B Turing?", "Give term 2026-1 these 2 rooms?"
-    assert one_renamed.stderr.startswith("".join(f"{question} [y/N]: " for question in questions))
-    two_renamed = open_term_in_terminal(tmp_path, "2026-1", "Salón;Cupo\nA Gauss;40\nB Turing;40\n", b"n\n")
-    question = "Were these 2 allocated rooms renamed as shown?"
+    assert one_renamed.stderr.startswith("Was room B renamed to B Turing? [y/n]: Give term 2026-1 these 2 rooms?")
+    assert "B → B Turing" in one_renamed.stdout
+    rows = "Salón;Cupo\nA Gauss;40\nB Turing;40\n"
+    two_renamed = open_term_in_terminal(tmp_path, "2026-1", rows, b"some\nn\ny\ny\nn\n")
+    question = "Which of these 2 rooms were renamed as shown?"
     assert two_renamed.stderr.startswith(f"  A -> A Gauss\n  B -> B Turing\n{question}")
+    assert "A → B Turing" in two_renamed.stdout and "B → A Gauss" in two_renamed.stdout
     assert two_renamed.stderr.endswith("Error: canceled; nothing was changed\n")
 
 
