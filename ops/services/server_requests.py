@@ -15,12 +15,13 @@ from nodes.rooms.wire.messages import (
     UNKNOWN,
     DirectoryRequest,
     ProgramRequest,
+    ReinstateRequest,
     ReleaseRequest,
     Res,
     TermRequest,
 )
 from ops.errors import REFUSED, UNREACHABLE, ErrorKind, OperationError, PrimaryUnreachable
-from projections.rooms.commands import ACCEPTED, UNAVAILABLE, CorrectPlacements, Release, Reserve
+from projections.rooms.commands import ACCEPTED, UNAVAILABLE, CorrectPlacements, Reinstate, Release, Reserve
 from projections.rooms.directory.events import DirectoryChange
 from projections.rooms.domain.limits import HOLD_MS_MAX
 
@@ -57,8 +58,12 @@ def build_hold_request(config: ClusterConfig, faculty_id: int, program_id: int, 
     return build_reserve(config, faculty_id, program_id, request)._replace(hold_ms=HOLD_MS_MAX)
 
 
-def command_to_request(command: CorrectPlacements | Release) -> ReleaseRequest | TermRequest:
-    """Return the message for a correction or a release."""
+def command_to_request(
+    command: CorrectPlacements | Release | Reinstate,
+) -> ReleaseRequest | ReinstateRequest | TermRequest:
+    """Return the message for a correction, a release or a reinstatement."""
+    if isinstance(command, Reinstate):
+        return ReinstateRequest(**{name: getattr(command, name) for name in ReinstateRequest._fields})
     if isinstance(command, Release):
         return ReleaseRequest(**{name: getattr(command, name) for name in ReleaseRequest._fields})
     return correction_request(command)

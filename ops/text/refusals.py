@@ -91,6 +91,10 @@ def _translate_reason_code(code: str, values: ReasonValues, translate: Translati
             return translate("details.held_for_request", room=room, program=program, request=request)
         case ReasonCode.ROOM_TAKEN, {"room": room, "program": program}:
             return translate("details.not_free", room=room, program=program)
+        case ReasonCode.ROOM_CLOSED, {"room": room}:
+            return translate("details.room_closed", room=room)
+        case ReasonCode.ROOM_CHANGED, {"room": room}:
+            return translate("details.room_changed", room=room)
         case ReasonCode.ROOM_IN_OTHER_TERM, {"room": room, "program": program, "term": term, "date": day}:
             key = "details.other_term" if program else "details.other_term_closed"
             return translate(key, room=room, program=program, term=term, date=day)

@@ -58,6 +58,8 @@ class ReasonCode(StrEnum):
     NO_OTHER_ROOM = "NO_OTHER_ROOM"
     ROOM_TAKEN = "ROOM_TAKEN"
     ROOM_IN_OTHER_TERM = "ROOM_IN_OTHER_TERM"
+    ROOM_CLOSED = "ROOM_CLOSED"
+    ROOM_CHANGED = "ROOM_CHANGED"
     ROOM_MUST_STAY = "ROOM_MUST_STAY"
     UNKNOWN_LABEL = "UNKNOWN_LABEL"
     TOO_FEW_SEATS = "TOO_FEW_SEATS"
@@ -192,7 +194,7 @@ class Release(NamedTuple):
 
 
 class Reinstate(NamedTuple):
-    """Reverse event `released_seq`, with which an import released an allocation, if its rooms are still free.
+    """Reverse event `released_seq`, which released an allocation, if its rooms are still free and suitable.
 
     With `at`, only the released meetings that overlap these periods return. The others are cancelled.
     """

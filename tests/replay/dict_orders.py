@@ -65,6 +65,7 @@ UNORDERED = {
     "Term.long_ids",
     "Term.past",
     "Term.reinstatable",
+    "Term.released_splits",
     "Term.requested",
     "Term.split",
     "Timetable._allocation_counts",

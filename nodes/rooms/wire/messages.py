@@ -138,7 +138,7 @@ class ReleaseRequest(NamedTuple):
 
 
 class ReinstateRequest(NamedTuple):
-    """A request to reverse an import's release (wire type REI). See `projections.rooms.commands.Reinstate`."""
+    """A request to reverse a release (wire type REI). See `projections.rooms.commands.Reinstate`."""
 
     transaction_id: str
     faculty_id: int

@@ -21,7 +21,7 @@ COLUMNS = ("seq", "time", "epoch", "actor", "type", "what")
 ROOM_LISTS = ("classrooms", "labs", "mobile")
 OMITTED_FIELDS = frozenset(
     ("policy", "catalog_id", "faculty_id", "program_id", "schedule", "origin", "attribution", "moment", "series")
-)
+) | {"is_reversible"}  # every release of a current cluster has it
 _YEAR_9999_US: Final = 253_370_764_800_000_000
 
 _DESCRIBED_BY_STEPS: Final = frozenset(("transaction_id", "term", "changes", "amendments", "dismissed", "since"))

@@ -48,10 +48,12 @@ from ops.text.instructors import clashes_in_words
 from ops.text.output_formats import JSON
 from ops.text.translations import get_translations
 from projections.rooms.commands import (
+    NOT_FREE,
     OVERTAKEN,
     CorrectPlacements,
     DetailedReason,
     ReasonCode,
+    Reinstate,
     Release,
     Result,
 )
@@ -95,7 +97,7 @@ class CorrectionDraft(NamedTuple):
     `lifted_closures` are those that it shortens or ends.
     """
 
-    command: CorrectPlacements | Release
+    command: CorrectPlacements | Release | Reinstate
     retry_command: str
     calendar: TermCalendar | None
     problem: str = ""
@@ -104,11 +106,11 @@ class CorrectionDraft(NamedTuple):
 
     @staticmethod
     def from_plan(
-        history: RequestHistory, plan: CommandPlan[CorrectPlacements | Release], retry_command: str
+        history: RequestHistory, plan: CommandPlan[CorrectPlacements | Release | Reinstate], retry_command: str
     ) -> CorrectionDraft:
         command = plan.command
         problem = "" if plan.problem is None else describe_invalid_input(plan.problem)
-        calendar = None if isinstance(command, Release) else find_term_calendar(history, command.term, {})
+        calendar = find_term_calendar(history, command.term, {}) if isinstance(command, CorrectPlacements) else None
         print_notes(plan.notes)
         return CorrectionDraft(command, retry_command, calendar, problem)
 
@@ -184,7 +186,9 @@ def _preview_and_exit(draft: CorrectionDraft, sender: SubmissionOptions) -> NoRe
         lines = f"this would be refused ({refusal.code}): {refusal.reason}", *_explain_refusal(refusal, draft, sender)
         raise OperationError("\n".join(map(printable_text, lines)), REFUSED)
     _print_clashes(local_log(sender.cluster).stored, command, result.effects)
-    fields = {"faculty_id": command.faculty_id} if isinstance(command, Release) else {"semester": command.term}
+    fields = (
+        {"semester": command.term} if isinstance(command, CorrectPlacements) else {"faculty_id": command.faculty_id}
+    )
     print_dry_run(
         fields, _build_reply_details(draft, result.effects, result.rejected_requests, sender.output), sender.output
     )
@@ -203,7 +207,8 @@ def _build_reply_details(
     output: str,
 ) -> ReplyDetails:
     details = add_lifted_closures(build_effect_details(effects, output), draft.lifted_closures)
-    closures = () if isinstance(draft.command, Release) else closures_in_words(draft.command, draft.calendar, ENGLISH)
+    command = draft.command
+    closures = closures_in_words(command, draft.calendar, ENGLISH) if isinstance(command, CorrectPlacements) else ()
     # "Open" would be untrue of a room that another term keeps closed.
     lines = [printable_text(f"rooms        {text}") for text in draft.remaining_closures or closures]
     return add_rejected_requests(details._replace(lines=[*lines, *details.lines]), rejected_requests)
@@ -235,6 +240,12 @@ def add_rejected_requests(details: ReplyDetails, rejected_requests: Sequence[Rej
 def _explain_refusal(refusal: Res | Result, draft: CorrectionDraft, sender: SubmissionOptions) -> Iterator[str]:
     """Yield the lines that follow a refusal: the sections that changed or have no room, and the remedy."""
     command, reason = draft.command, refusal.reason
+    if isinstance(command, Reinstate):
+        if refusal.code == NOT_FREE:
+            yield "Nothing was changed. Free the room and repeat the undo, or book another room."
+        elif refusal.code == OVERTAKEN:
+            yield "Nothing was changed. Request the rooms again instead."
+        return
     if refusal.code == OVERTAKEN and command.read_seq:
         if history := local_log(sender.cluster).after(None):
             yield from map(printable_text, _describe_concurrent_changes(history, command, overtaking_seq(reason)))

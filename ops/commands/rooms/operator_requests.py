@@ -25,6 +25,7 @@ from nodes.rooms.wire.messages import (
     PlacementsRequest,
     Receipt,
     RegistrarAnswer,
+    ReinstateRequest,
     ReleaseRequest,
     Res,
     TermChangeReply,
@@ -59,7 +60,8 @@ as_option = click.option(
     help="Authenticate as operator:NAME or faculty:ID.",
 )
 
-_Request: TypeAlias = ReleaseRequest | TermRequest
+_BookingRequest = ReleaseRequest | ReinstateRequest
+_Request: TypeAlias = _BookingRequest | TermRequest
 
 
 def principal_retry_option(principal: Principal) -> str:
@@ -168,7 +170,7 @@ def _describe_outcome(answer: RegistrarAnswer) -> str:
 
 
 def _reply_json_fields(request: _Request, answer: RegistrarAnswer, retry_command: str) -> dict[str, Any]:
-    subject = {"faculty_id": request.faculty_id} if isinstance(request, ReleaseRequest) else {"semester": request.term}
+    subject = {"faculty_id": request.faculty_id} if isinstance(request, _BookingRequest) else {"semester": request.term}
     retry_fields = {"again": retry_command} if isinstance(answer, Res) and answer.status == UNKNOWN else {}
     return {**subject, **fields_of(answer), **retry_fields}
 
@@ -205,7 +207,7 @@ def _reply_lines(
     code = f" ({answer.code})" if answer.code else ""
     reason = f": {answer.reason}" if answer.reason else ""
     yield f"{answer.status}{code} in {elapsed_ms} ms{printable_text(reason)}"
-    if isinstance(request, ReleaseRequest):
+    if isinstance(request, _BookingRequest):
         yield f"transaction  {printable_text(request.transaction_id)} of faculty {request.faculty_id}"
     else:
         yield f"term         {printable_text(request.term)}"

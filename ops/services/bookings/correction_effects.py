@@ -13,6 +13,7 @@ from projections.rooms.commands import (
     Change,
     CorrectPlacements,
     PlacementChange,
+    Reinstate,
     Release,
     Result,
     SetTermDates,
@@ -26,7 +27,7 @@ from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_rules import ROOM_CLOSED
 from projections.rooms.domain.transaction_ids import request_id_of
-from projections.rooms.events import NAME
+from projections.rooms.events import NAME, Corrected
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.planning.correction_preview import RejectedRequest, preview_change
@@ -34,7 +35,7 @@ from projections.rooms.queries.effects import current_booking, effects_of_event
 
 ALTERNATIVES_MAX: Final = 8
 
-BookingCommand: TypeAlias = CorrectPlacements | Release | SetTermDates
+BookingCommand: TypeAlias = CorrectPlacements | Release | Reinstate | SetTermDates
 """A command that can add, move or remove meetings of existing bookings."""
 
 
@@ -104,6 +105,10 @@ def applied_effects(
     history: RequestHistory, command: BookingCommand, seq: int, today: date | None = None
 ) -> list[BookingEffect]:
     """Return the effects of a command that became event `seq`, which is 0 if nothing had to change."""
+    if isinstance(command, Reinstate) and seq:  # `seq` may be the cancellation of the meetings that did not return
+        [step] = history.steps_at(seq)
+        released = step.before.at(seq - 2) if step.kind == Corrected.__name__ else step.before
+        return [step._replace(before=released).effect(today)]
     effects = {effect.key: effect for effect in effects_of_event(history, seq, today)} if seq else {}
     for key in _sections_always_reported(command) - effects.keys():
         if (current := current_booking(history, *key)) is not None:

@@ -162,6 +162,8 @@ def ends_import_undo(history: RequestHistory, rooms: TermRoomList) -> bool:
     for booking in history.bookings(rooms.term, [RELEASED]):
         if booking.ended_seq <= last_change_seq or booking.release is None or not booking.release.by_import:
             continue
+        if booking.release.is_reversible:  # it outlasts a new list, unless that changes the booking's own rooms
+            continue
         # An undo withdraws an import's bookings in the same way, but cannot itself be undone.
         attribution = history.attribution(booking.ended_seq)
         if attribution is not None and attribution.import_id:

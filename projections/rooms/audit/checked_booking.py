@@ -1,5 +1,6 @@
 """The checker's view of one proposal or allocation: when it meets, and in which rooms."""
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import date
 
@@ -91,6 +92,11 @@ class CheckedBooking:
         self.set_rooms(
             {room: self.times if times == old_times else times & unchanged_times for room, times in self.rooms.items()}
         )
+
+    def rename(self, names: Mapping[str, str]) -> None:
+        """Rename rooms, given a mapping from old to new names."""
+        self.rooms = {names.get(room, room): times for room, times in self.rooms.items()}
+        self.as_labs = {names.get(room, room) for room in self.as_labs}
 
     def set_rooms(self, rooms: dict[str, int]) -> None:
         """Replace the rooms, leaving out those without times."""

@@ -44,6 +44,7 @@ _LEVELS: Final = {
     ("MailPositionSaved", 1): 2,
     ("Reinstated", 2): 2,
     ("Released", 3): 2,
+    ("Released", 4): 7,
     ("TermRulesSet", 1): 2,
     ("RolesAssigned", 1): 3,
     ("PersonRemoved", 1): 3,

@@ -65,6 +65,15 @@ class CheckedAllocation:
         self.single_labs = list(with_current_names(self.single_labs, names))
 
 
+@dataclass(slots=True)
+class CheckedRelease:
+    """An allocation and its term's rooms just before its release. `booking` is None in a term without `dated`."""
+
+    allocation: CheckedAllocation
+    booking: CheckedBooking | None
+    rooms: CheckedCatalog
+
+
 class _Allocations(dict[Transaction, CheckedAllocation]):
     """Allocations by transaction.
 
@@ -103,8 +112,10 @@ class CheckedTerm:
     confirmed: _Allocations = field(default_factory=_Allocations)
     ended: set[Transaction] = field(default_factory=set)
     denied: set[Transaction] = field(default_factory=set)
-    reinstatable: dict[Transaction, tuple[CheckedAllocation, CheckedBooking]] = field(default_factory=dict)
-    """The bookings that imports have released since the term's rooms or dates last changed."""
+    reinstatable: dict[Transaction, CheckedRelease] = field(default_factory=dict)
+    """The bookings that imports have released before level 7, and since the term's rooms or dates last changed."""
+    reversible: dict[Transaction, CheckedRelease] = field(default_factory=dict)
+    """The bookings whose releases are marked as reversible, since the term last lost or renumbered days."""
     names: dict[str, str] = field(default_factory=dict)
     """Current room names by former name."""
     dated: DatedOccupancy | None = None

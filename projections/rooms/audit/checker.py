@@ -22,7 +22,14 @@ from projections.rooms.audit.checked_catalog import (
 )
 from projections.rooms.audit.checked_directory import CheckedDirectory
 from projections.rooms.audit.checked_rules import CheckedRules, RuledEvent
-from projections.rooms.audit.checked_term import CheckedAllocation, CheckedTerm, is_open_to, slots_of, weeks_of
+from projections.rooms.audit.checked_term import (
+    CheckedAllocation,
+    CheckedRelease,
+    CheckedTerm,
+    is_open_to,
+    slots_of,
+    weeks_of,
+)
 from projections.rooms.audit.client_observations import (
     SETTLED,
     ObservedTermClose,
@@ -137,6 +144,7 @@ class RoomsChecker:
         self._directory = CheckedDirectory(self._report_violation)
         self._receipts = receipts
         self._term_opened_seq = 0
+        self._has_reversible_release = False
         self._has_rules = False
         self._has_dated_events = False
         """Whether the log has `Reserved` or `Denied` 6, `Released` 2 or `Corrected` 3.
@@ -234,8 +242,7 @@ class RoomsChecker:
                 self._replace_catalog(record)
                 self._remember_for_receipt(batch, ReceiptMatchKey(SETTLED, self._terms[record.number].name))
             case events.TermDated():
-                self._terms[record.number].reinstatable.clear()
-                self._dated_occupancy(self._terms[record.number]).set_dates(record, keeps_dates=self._has_dated_events)
+                self._set_dates(self._terms[record.number], record)
                 self._remember_for_receipt(batch, ReceiptMatchKey(SETTLED, self._terms[record.number].name))
             case events.TermRulesSet():
                 self._set_rules(self._terms[record.number], record)
@@ -324,6 +331,15 @@ class RoomsChecker:
         self._term_names.add(event.term)
         self._term_opened_seq = self.seq
         self._terms[event.number] = CheckedTerm(event.term, event.number, rooms, set(rooms.kinds))
+
+    def _set_dates(self, term: CheckedTerm, record: events.TermDated) -> None:
+        dated = self._dated_occupancy(term)
+        old = dated.calendar
+        dated.set_dates(record, keeps_dates=self._has_dated_events)
+        new = dated.calendar
+        term.reinstatable.clear()
+        if old is None or new is None or old.week_one != new.week_one or old.term_days & ~new.term_days:
+            term.reversible.clear()
 
     def _replace_catalog(self, event: events.TermRelisted) -> None:
         term, rooms = self._terms[event.number], self._catalogs[event.catalog_id]
@@ -473,10 +489,14 @@ class RoomsChecker:
         if transaction not in term.confirmed:
             self._report_violation("one-outcome", f"{format_transaction(transaction)} is released but not confirmed")
             return
-        if released_event.by_import:
-            allocation = term.confirmed[transaction]
-            booking = allocation.booking() if term.dated is None else copy(term.dated.bookings[transaction])
-            term.reinstatable[transaction] = allocation, booking
+        if released_event.is_reversible or released_event.by_import:
+            booking = None if term.dated is None else copy(term.dated.bookings[transaction])
+            releases = term.reversible if released_event.is_reversible else term.reinstatable
+            releases[transaction] = CheckedRelease(term.confirmed[transaction], booking, term.rooms)
+        # The state records only the first reversible release, and so relies on the mark of all later ones.
+        if self._has_reversible_release and not released_event.is_reversible:
+            self._report_violation("activation", "a release is not reversible, although an earlier one is")
+        self._has_reversible_release |= released_event.is_reversible
         if released_event.since or released_event.at is not None:
             self._dated_occupancy(term).release_from(transaction, released_event)
         else:
@@ -487,12 +507,20 @@ class RoomsChecker:
     def _apply_reinstatement(
         self, term: CheckedTerm, transaction: Transaction, record: events.Reinstated, batch: Batch
     ) -> None:
-        if transaction not in term.reinstatable:
+        release = term.reversible.pop(transaction, None) or term.reinstatable.pop(transaction, None)
+        if release is None:
             self._report_violation(
                 "one-outcome", f"{format_transaction(transaction)} is reinstated without a release that can be reversed"
             )
             return
-        allocation, booking = term.reinstatable.pop(transaction)
+        allocation = release.allocation
+        booking = release.booking or allocation.booking()
+        # A room keeps its position under a new name.
+        names = dict(zip(release.rooms.order, term.rooms.order, strict=False))
+        for room in sorted(find_changed_rooms(release.rooms, term.rooms, names) & booking.rooms.keys()):
+            self._report_violation("conservation", f"room {room} is reinstated but has been changed or removed")
+        allocation.rename(names)
+        booking.rename(names)
         self._dated_occupancy(term).reinstate(transaction, booking, record)
         term.confirmed.put(transaction, allocation)
         self._remember_for_receipt(batch, ReceiptMatchKey(SETTLED, term.name))

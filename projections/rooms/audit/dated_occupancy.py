@@ -67,8 +67,7 @@ class DatedOccupancy:
         self._transactions_by_room.clear()
         self._occupied_times.clear()
         for transaction, booking in self.bookings.items():
-            booking.rooms = {names.get(room, room): times for room, times in booking.rooms.items()}
-            booking.as_labs = {names.get(room, room) for room in booking.as_labs}
+            booking.rename(names)
             self._index_rooms(transaction)
 
     def release_from(self, transaction: Transaction, released: events.Released) -> None:

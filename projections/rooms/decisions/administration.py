@@ -59,8 +59,9 @@ def decide_release(state: WriteModel, command: Release, today: date | None = Non
             released_event = _build_dated_release_event(term, outcome, command, today)
     except InvalidDates as error:
         return ReadResult(invalid_result(command.transaction_id, commands.BAD_FIELD, truncate_reason(str(error))))
-    if command.by_import or command.is_undo:
-        released_event = released_event._replace(by_import=command.by_import, is_undo=command.is_undo)
+    released_event = released_event._replace(
+        by_import=command.by_import, is_undo=command.is_undo, is_reversible=state.has_reversible_releases
+    )
     return Accepted((event_of(released_event, command.actor, request_id),), reply)
 
 

@@ -1,17 +1,19 @@
 """The states of the bookings before and after an event that has been decided but not applied."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from es.machine import Event
 from projections.rooms.correction_results import allocations_after
 from projections.rooms.domain.effects import BookingState, state_class_for
 from projections.rooms.domain.periods import ALWAYS, Times, union
+from projections.rooms.domain.placements import Placements, remaining_after_release
 from projections.rooms.domain.requirements import shown_program
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.transaction_ids import transaction_id_of
-from projections.rooms.events import Corrected, Reinstated, Released, TermDated
+from projections.rooms.events import Amended, Corrected, Reinstated, Released, TermDated
+from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.term import Term, TransactionKey, transaction_sort_key
-from projections.rooms.state.write_model import WriteModel
+from projections.rooms.state.write_model import WriteModel, placements_before_release
 from projections.rooms.upcast import record_of
 
 
@@ -46,20 +48,50 @@ def reinstated_times(state: WriteModel, term: Term, record: Reinstated, request_
     return Times.of(outcome.fit.times) - kept_times - Times.during(record.skipped)
 
 
+def reinstated_booking(
+    state: WriteModel, decided_events: Sequence[Event]
+) -> tuple[TransactionKey, tuple[BookingState, BookingState]]:
+    """Return a booking's states before a reinstatement, and after it and the cancellation that may follow it."""
+    record, *cancellations = map(record_of, decided_events)
+    assert isinstance(record, Reinstated)
+    key = record.faculty_id, decided_events[0].request_id
+    outcome = state.find_outcome(*key)
+    assert outcome is not None
+    term = state.term_by_number(outcome.term)
+    placements = placements_before_release(term, key, outcome)
+    booking = _booking_with(state, key, outcome, placements)
+    before = booking._replace(released=_times_except(term.past[key].placements if key in term.past else ()))
+    requirements = outcome.fit
+    for cancellation in cancellations:
+        assert isinstance(cancellation, Corrected)
+        requirements = Amended(*cancellation.amendments[0]).applied_to(requirements)
+    remaining = remaining_after_release(placements, Times.during(record.skipped))
+    return key, (before, booking._replace(requirements=requirements, placements=remaining))
+
+
 def booking_from_state(state: WriteModel, key: TransactionKey) -> BookingState:
     outcome = state.find_outcome(*key)
     assert outcome is not None, "an allocation in an open term has no stored outcome"
+    past = state.term_by_number(outcome.term).past.get(key)
+    if past is None:
+        return _booking_with(state, key, outcome, state.placements(key)[1])
+    return _booking_with(state, key, outcome, past.placements)._replace(released=_times_except(past.placements))
+
+
+def _booking_with(
+    state: WriteModel, key: TransactionKey, outcome: TransactionOutcome, placements: Placements
+) -> BookingState:
     term = state.term_by_number(outcome.term)
-    past_placements = term.past.get(key)
-    booking = state_class_for(outcome.asked_classrooms + outcome.asked_labs)(
+    return state_class_for(outcome.asked_classrooms + outcome.asked_labs)(
         faculty_id=key[0],
         transaction_id=transaction_id_of(key[1]),
         program=shown_program(state.programs[key[0], outcome.program_id], state.original_requirements(key, outcome)),
         requirements=outcome.fit,
-        placements=state.placements(key)[1] if past_placements is None else past_placements.placements,
+        placements=placements,
         catalog=term.catalog,
         calendar=term.calendar,
     )
-    if past_placements is None:
-        return booking
-    return booking._replace(released=ALWAYS - union(placement.times for placement in past_placements.placements))
+
+
+def _times_except(placements: Placements) -> Times:
+    return ALWAYS - union(placement.times for placement in placements)

@@ -163,8 +163,9 @@ def _plan_own_term(state: WriteModel, command: OpenTerm, term: Term, new_list: C
         _check_occupied_rooms(state, relisting)
         return relisting
     affected_allocations = list(_affected_allocations(state, term, relisting.catalog))
+    release = events.Released(0, SAMPLES_REPLACED, is_reversible=state.has_reversible_releases)
     release_events = [
-        event_of(events.Released(allocation.faculty_id, SAMPLES_REPLACED), command.actor, allocation.request_id)
+        event_of(release._replace(faculty_id=allocation.faculty_id), command.actor, allocation.request_id)
         for allocation, _ in affected_allocations
     ]
     if (refusal := _sample_rooms_in_use_reason(state, term, affected_allocations, release_events)) is not None:

@@ -1,4 +1,4 @@
-"""Decide whether a booking that an import released can have its rooms again."""
+"""Decide whether a released booking can have its rooms again."""
 
 from es.machine import Accepted, Decision, Event, ReadResult, Refused
 from es.name_validation import is_name
@@ -11,20 +11,19 @@ from projections.rooms.decisions.field_validation import (
     bad_requirements_field,
     truncate_reason,
 )
+from projections.rooms.decisions.former_rooms import FormerRooms
 from projections.rooms.decisions.quotas import find_exceeded_quota
 from projections.rooms.decisions.results import bad_name_result, invalid_result
-from projections.rooms.decisions.room_users import describe_blocking_request
-from projections.rooms.decisions.scratch_occupancy import FreeRooms
 from projections.rooms.domain.date_scope import DateScope
 from projections.rooms.domain.limits import Quotas
 from projections.rooms.domain.periods import NEVER, Period, Times, union
-from projections.rooms.domain.placements import remaining_after_release, whole_meetings
+from projections.rooms.domain.placements import whole_meetings
 from projections.rooms.domain.term_calendar import InvalidDates, requested_times
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.event_encoding import correction_event, event_of
 from projections.rooms.state import outcomes
 from projections.rooms.state.term import Term, TransactionKey
-from projections.rooms.state.write_model import WriteModel, placements_of
+from projections.rooms.state.write_model import WriteModel
 
 
 def decide_reinstatement(state: WriteModel, quotas: Quotas, command: Reinstate) -> Decision:
@@ -44,15 +43,18 @@ def decide_reinstatement(state: WriteModel, quotas: Quotas, command: Reinstate) 
     if outcome.released_seq != command.released_seq:
         reason = f"the booking was released by event {outcome.released_seq}, not by event {command.released_seq}"
         return ReadResult(invalid_result(transaction_id, commands.OVERTAKEN, reason))
-    if key not in term.reinstatable:
-        reason = "only an import's release can be reversed, and only until the term's rooms or dates change"
+    if not term.can_reinstate(key, outcome.released_seq):
+        reason = "the term has changed since the release, or the release precedes format level 7"
         return ReadResult(invalid_result(transaction_id, commands.OVERTAKEN, reason))
     try:
         skipped = NEVER if command.at is None else _skipped_meetings(term, key, outcome, command.at)
         cancellations = [_cancellation_event(term, key, outcome, command, skipped)] if skipped else []
     except InvalidDates as error:
         return ReadResult(invalid_result(transaction_id, commands.BAD_FIELD, truncate_reason(str(error))))
-    if (taken_reason := _taken_room_reason(state, term, key, outcome, skipped)) is not None:
+    former_rooms = FormerRooms(state, term, key, outcome, skipped)
+    if (changed_reason := former_rooms.changed_room_reason(command.actor)) is not None:
+        return ReadResult(invalid_result(transaction_id, commands.OVERTAKEN, changed_reason))
+    if (taken_reason := former_rooms.taken_room_reason()) is not None:
         return ReadResult(invalid_result(transaction_id, commands.NOT_FREE, taken_reason))
     # It counts as a request. Otherwise a faculty could fill the log by releasing and reinstating one booking.
     request = Reserve(
@@ -102,18 +104,3 @@ def _cancellation_event(
     correction = events.Corrected(term.number, (), (), (), command.reason, skipped.periods(), (amended,))
     # Each correction needs its own id. A release is reversed only once, and no client's id may contain a tab.
     return correction_event(correction, command.actor, f"reinstatement\t{command.released_seq}")
-
-
-def _taken_room_reason(
-    state: WriteModel, term: Term, key: TransactionKey, outcome: outcomes.TransactionOutcome, skipped: Times
-) -> str | None:
-    """Return a refusal's reason if a former room of a released booking is now booked, held or closed."""
-    free_rooms = FreeRooms(term)
-    if (past := term.past.get(key)) is not None:  # the booking's own earlier meetings are no obstacle
-        for room, times, _ in past.placements:
-            free_rooms.vacate_during(term.catalog.bits[room], times, outcome.hours)
-    for room, times, _ in remaining_after_release(placements_of(outcome, term.reinstatable[key]), skipped):
-        if term.catalog.bits[room] & ~free_rooms.free_during(times, outcome.hours):
-            request = describe_blocking_request(state, term, room, free_rooms.effective_times(times, outcome.hours))
-            return request or truncate_reason(f"room {term.catalog.ids[room]} is no longer free")
-    return None

@@ -30,7 +30,7 @@ class RoomUser(NamedTuple):
 
 
 def users_by_room(
-    state: WriteModel, term: Term, calendar: TermCalendar, rooms: int = ALL_ROOMS
+    state: WriteModel, term: Term, calendar: TermCalendar | None, rooms: int = ALL_ROOMS
 ) -> dict[int, list[RoomUser]]:
     """Return the users of each of these single rooms of a term, if it had this calendar."""
     users = defaultdict[int, list[RoomUser]](list)
@@ -39,7 +39,9 @@ def users_by_room(
     return dict(users)
 
 
-def _each_user(state: WriteModel, term: Term, calendar: TermCalendar, rooms: int) -> Iterator[tuple[int, RoomUser]]:
+def _each_user(
+    state: WriteModel, term: Term, calendar: TermCalendar | None, rooms: int
+) -> Iterator[tuple[int, RoomUser]]:
     if not rooms:
         return
     for room in (*sorted(term.closures), *positions_in(term.closed)):

@@ -250,6 +250,14 @@ class Booking:
         return self.history.dated_release_at(self.row, self.seq)
 
     @property
+    def has_reversible_release(self) -> bool:
+        """Whether it was released by an event that a reinstatement can reverse, if its rooms and dates allow that."""
+        if self.state != RELEASED:
+            return False
+        is_by_import = self.release is not None and self.release.by_import
+        return is_by_import or 0 < self.history.reversible_since <= self.ended_seq
+
+    @property
     def is_undone(self) -> bool:
         """Whether an undo withdrew it, or the undo of an import dismissed it."""
         return bool(self.ended_seq) and self.history.is_undone(self.row, self.seq)

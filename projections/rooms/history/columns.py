@@ -147,6 +147,8 @@ class RequestColumns:
 
         Because of them, use `ending_seq_at` to ask about an earlier event.
         """
+        self.reversible_since = 0
+        """The first release that is marked as reversible, or 0. All later ones have that mark too."""
         self.unsatisfiable: set[int] = set()
         """The rows of the denied requests that no room of their term could satisfy."""
         self.dismissed: dict[int, int] = {}
@@ -194,6 +196,7 @@ class RequestColumns:
             tuple(self.dismissed.items()),
             tuple((row, tuple(map(Reinstatement.to_plain, each))) for row, each in self.reinstatements.items()),
             tuple((row, tuple(seqs)) for row, seqs in self._undone_dismissals.items()),
+            *([(self.reversible_since,)] if self.reversible_since else ()),
         )
         other_values = (tuple(getattr(self, name).values) for name in _INTERNED)
         columns = (*_COLUMNS, *_MOMENT_COLUMNS) if self._moment_seqs else _COLUMNS
@@ -282,7 +285,8 @@ class RequestColumns:
 
     def _restore_added_fields(self, later_fields: list[Any]) -> None:
         # Each layout only appends to its lists, so what an earlier one lacks stays empty.
-        releases, unsatisfiable, dismissed, reinstatements, undone, *_ = chain(*later_fields[:1], [()] * 5)
+        releases, unsatisfiable, dismissed, reinstatements, undone, reversible, *_ = chain(*later_fields[:1], [()] * 6)
+        self.reversible_since = reversible[0] if reversible else 0
         self.reinstatements = {row: list(map(Reinstatement.from_plain, saved)) for row, saved in reinstatements}
         self.directory = Directory.from_plain(later_fields[1] if len(later_fields) > 1 else ())
         self.rule_records = RuleRecords()

@@ -232,6 +232,7 @@ def _release_body(record: events.Released | events.Reinstated, request_id: str |
             "at": periods,
             "by_import": record.by_import,
             "is_undo": record.is_undo,
+            "is_reversible": record.is_reversible,
         }
     return body | {name: value for name, value in optional_fields.items() if value}
 

@@ -80,15 +80,16 @@ class Reinstatement(NamedTuple):
     reason: str
     released_seq: int
     release: ReleaseRecord
-    dated_release: Released
+    dated_release: Released | None
 
     def to_plain(self) -> Plain:
-        return (*self[:-1], stored_fields(self.dated_release))
+        return (*self[:-1], self.dated_release and stored_fields(self.dated_release))
 
     @classmethod
     def from_plain(cls, plain: Any) -> Reinstatement:
         seq, actor, reason, released_seq, release, dated_release = plain
-        return cls(seq, actor, reason, released_seq, ReleaseRecord(*release), Released(*dated_release))
+        released = Released(*dated_release) if dated_release else None
+        return cls(seq, actor, reason, released_seq, ReleaseRecord(*release), released)
 
 
 class OccupiedRoom(NamedTuple):

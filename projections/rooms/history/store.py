@@ -237,6 +237,8 @@ class RequestHistory(HistoryLookups):
             self._release_numbers[row] = self._releases.intern(ReleaseRecord(entry.actor, record.reason))
             if record.at is not None or record.by_import or record.is_undo or row in self.dated_releases:
                 self.dated_releases[row] = record
+            if record.is_reversible and not self.reversible_since:
+                self.reversible_since = self.seq
         else:
             self.answered[row] = self.seq
         if type(record) is not events.Confirmed:
@@ -254,7 +256,7 @@ class RequestHistory(HistoryLookups):
                 record.reason,
                 self.ended[row],
                 self.release_record(row),
-                self.dated_releases[row],
+                self.dated_releases.get(row),
             )
         )
         self.ended[row], self.result[row] = 0, _ENDINGS["Confirmed"]

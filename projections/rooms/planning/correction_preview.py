@@ -1,12 +1,20 @@
-"""Preview a correction, a release or a change of a term's dates by deciding it without applying it."""
+"""Preview a correction, a release, a reinstatement or a change of a term's dates by deciding it without applying it."""
 
 from collections.abc import Iterator, Sequence
 from datetime import date
 from typing import NamedTuple
 
 from es.machine import Accepted, Event
-from projections.rooms.commands import Correct, CorrectPlacements, Release, Result, SetTermDates, TermChangeResult
-from projections.rooms.decisions.booking_states import booking_from_state, changed_bookings
+from projections.rooms.commands import (
+    Correct,
+    CorrectPlacements,
+    Reinstate,
+    Release,
+    Result,
+    SetTermDates,
+    TermChangeResult,
+)
+from projections.rooms.decisions.booking_states import booking_from_state, changed_bookings, reinstated_booking
 from projections.rooms.decisions.scratch_occupancy import section_name
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.effects import BookingEffect, effect_between, sort_effects
@@ -35,7 +43,7 @@ class ChangePreview(NamedTuple):
 
 def preview_change(
     machine: RoomsMachine,
-    command: Correct | CorrectPlacements | Release | SetTermDates,
+    command: Correct | CorrectPlacements | Release | Reinstate | SetTermDates,
     today: date | None = None,
     now: Moment | None = None,
 ) -> ChangePreview:
@@ -45,7 +53,12 @@ def preview_change(
     now = now or (None if today is None else Moment(today, 0))
     decision = machine.decide_at(command._replace(attribution=sender), 0, now)
     state = machine.inventory
-    states = dict(changed_bookings(state, decision.events[-1])) if isinstance(decision, Accepted) else {}
+    if not isinstance(decision, Accepted):
+        states = {}
+    elif isinstance(command, Reinstate):
+        states = dict([reinstated_booking(state, decision.events)])
+    else:
+        states = dict(changed_bookings(state, decision.events[-1]))
     effects = {
         key: effect_between(old_booking, new_booking, today) for key, (old_booking, new_booking) in states.items()
     }

@@ -128,7 +128,7 @@ def inverse_of(
     """
     note = history.event_summary(seq) if 0 < seq <= history.seq else None
     if note is None or note.type != Corrected.__name__:
-        raise UndoRefused(f"event {seq} is not a correction")
+        raise UndoRefused(f"event {seq} is not a correction or a release")
     if history.is_completion(seq):
         name = history.steps_at(seq)[0].after.name
         raise PartOfBooking(
@@ -169,11 +169,16 @@ def inverse_of(
     return command
 
 
+def follows_reinstatement(step: BookingStep) -> bool:
+    """Return whether a correction was logged together with the reinstatement of its booking."""
+    previous = step.after.step_at(step.seq - 1)
+    is_reinstated = previous.kind == "Reinstated" and bool(previous.before.ended_seq)
+    return is_reinstated and step.after.history.hash_of(step.seq) == step.after.history.hash_of(previous.seq)
+
+
 def _skips_ended_meetings(step: BookingStep) -> bool:
     """Return whether a correction is the part of a reinstatement that cancels the meetings that were missed."""
-    previous = step.after.step_at(step.seq - 1)
-    is_reinstated = previous.kind == "Reinstated" and previous.before.ended_seq and previous.ts_us == step.ts_us
-    return bool(is_reinstated and step.effect().past)
+    return follows_reinstatement(step) and bool(step.effect().past)
 
 
 def _build_command(

@@ -76,6 +76,11 @@ def _splits_from_plain(plain_data: Iterable[Any]) -> Iterator[tuple[TransactionK
         yield key, SplitAllocation(tuple(map(Placement.from_plain, placements)), is_weekly)
 
 
+def _keeps_all_dates(old: TermCalendar | None, new: TermCalendar) -> bool:
+    """Return whether a new calendar has every day of the old one, in the week with the same number."""
+    return old is not None and old.week_one_start == new.week_one_start and old.first in new and old.last in new
+
+
 class OccupancyCounts(NamedTuple):
     """The number of a term's classrooms, or of its labs, in each state.
 
@@ -123,8 +128,11 @@ class Term:
     - `closures`: the times at which a single room is closed, unless that is always; such a room counts as shared
     - `requested`: the original requirements of amended requests, to recognize retries
     - `past`: the meetings that released allocations had before the day of their release
-    - `reinstatable`: the allocations that an import released since the term's rooms and dates last changed, each with
-      its former entry in `split`, or an empty one
+    - `reversible_since`: the first release that can still be reversed, or 0. All later ones can be reversed too, so a
+      release needs no entry of its own
+    - `released_splits`: the former entries in `split` of the allocations that those events released
+    - `reinstatable`: the allocations that an import released before format level 7, and since the term's rooms and
+      dates last changed, each with its former entry in `split`, or an empty one
     - `neighbors`: the open terms whose dates overlap this one's, and which therefore share its rooms
     - `requests`: the owners of the requesters' transactions, which only a term with `rules` has
     """
@@ -132,8 +140,8 @@ class Term:
     __slots__ = (
         "alerts", "catalog", "closed", "closures", "confirmed", "confirmed_classrooms", "confirmed_labs", "free",
         "held", "held_classrooms", "held_labs", "holds", "index", "is_listed", "last_changes", "long_ids", "mobile",
-        "name", "neighbors", "number", "opener", "past", "reinstatable", "requested", "requests", "rules",
-        "shared_classrooms", "shared_labs", "split", "takers", "timetable", "transactions",
+        "name", "neighbors", "number", "opener", "past", "reinstatable", "released_splits", "requested", "requests",
+        "reversible_since", "rules", "shared_classrooms", "shared_labs", "split", "takers", "timetable", "transactions",
     )  # fmt: skip
 
     def __init__(self, name: str, number: int, catalog: Catalog) -> None:
@@ -165,6 +173,8 @@ class Term:
         self.requested: dict[TransactionKey, Requirements] = {}
         self.past: dict[TransactionKey, SplitAllocation] = {}
         self.reinstatable: dict[TransactionKey, SplitAllocation] = {}
+        self.reversible_since = 0
+        self.released_splits: dict[TransactionKey, SplitAllocation] = {}
         self.neighbors: list[Term] = []
         self.rules: TermRules | None = None
         self.requests = OwnedRequests()
@@ -180,6 +190,9 @@ class Term:
 
     def set_calendar(self, calendar: TermCalendar, allocations: Iterable[RoomSet]) -> None:
         """Rebuild the timetable for new dates. `allocations` has all holds and allocations, without `split` rooms."""
+        if not _keeps_all_dates(self.calendar, calendar):  # released meetings would be lost, or move to other dates
+            self.reversible_since = 0
+            self.released_splits.clear()
         hourly_rooms = [(rooms.mask, rooms.hours) for rooms in allocations if rooms.hours]
         self.timetable, conflicts = self.timetable.with_calendar(calendar, hourly_rooms, self.dated_occupancy(calendar))
         assert not conflicts, "a room is granted twice at the same hour"
@@ -246,12 +259,22 @@ class Term:
             self.timetable.take_during(mask, times)
             self.free &= ~mask
 
-    def reinstate(self, transaction: TransactionKey, rooms: RoomSet) -> None:
-        """Give a `reinstatable` allocation its split placements, and the `rooms` that it had at all its times."""
+    def record_reversible_release(self, transaction: TransactionKey, seq: int) -> None:
+        """Keep what is needed to reverse event `seq`, which is about to release an allocation."""
+        self.reversible_since = self.reversible_since or seq
+        if transaction in self.split:
+            self.released_splits[transaction] = self.split[transaction]
+
+    def can_reinstate(self, transaction: TransactionKey, released_seq: int) -> bool:
+        return 0 < self.reversible_since <= released_seq or transaction in self.reinstatable
+
+    def reinstate(self, transaction: TransactionKey, rooms: RoomSet, split: SplitAllocation) -> None:
+        """Give a released allocation the `rooms` that it had at all its times, and its `split` placements."""
         if (past := self.past.pop(transaction, None)) is not None:
             for mask, times in self.occupied_by(past):
                 self.timetable.vacate_during(mask, times)
-        split = self.reinstatable.pop(transaction)
+        self.reinstatable.pop(transaction, None)
+        self.released_splits.pop(transaction, None)
         splits = {transaction: split} if split.placements else {}
         self.correct([(RoomSet(0, 0, 0, 0), rooms, transaction)], 0, 0, splits)
 
@@ -524,7 +547,8 @@ class Term:
 
     def dates_to_plain(self) -> tuple[Any, ...]:
         """Return the calendar, split allocations, closures and amended requests as plain data, or () without any."""
-        if self.calendar is None and not (self.split or self.closures or self.requested or self.reinstatable):
+        has_releases = self.reinstatable or self.reversible_since
+        if self.calendar is None and not (self.split or self.closures or self.requested or has_releases):
             return ()
         requested = sorted(self.requested, key=transaction_sort_key)
         return (
@@ -532,8 +556,9 @@ class Term:
             _splits_to_plain(self.split),
             tuple((room, self.closures[room].spans) for room in sorted(self.closures)),
             tuple((key, self.requested[key].to_stored(shortest=_REQUESTED_FIELDS_MIN)) for key in requested),
-            *([_splits_to_plain(self.past)] if self.past or self.reinstatable else ()),
-            *([_splits_to_plain(self.reinstatable)] if self.reinstatable else ()),
+            *([_splits_to_plain(self.past)] if self.past or has_releases else ()),
+            *([_splits_to_plain(self.reinstatable)] if has_releases else ()),
+            *([_splits_to_plain(self.released_splits), self.reversible_since] if self.reversible_since else ()),
         )
 
     def restore_dates(self, plain: Any) -> None:
@@ -544,7 +569,10 @@ class Term:
             self.add_split_allocation(key, allocation)
         for key, allocation in _splits_from_plain(chain(*released[:1])):
             self.add_past_meetings(key, allocation)
-        self.reinstatable = dict(_splits_from_plain(chain(*released[1:])))
+        self.reinstatable = dict(_splits_from_plain(chain(*released[1:2])))
+        if released[2:]:
+            released_splits, self.reversible_since = released[2:]
+            self.released_splits = dict(_splits_from_plain(released_splits))
         for room, spans in closures:
             self.add_closure(room, Times(spans))
         self.requested = {key: Requirements.from_stored(requirements) for key, requirements in requested}

@@ -19,7 +19,7 @@ from es.replication.deduplication import SessionTable
 from projections.rooms import events
 from projections.rooms.correction_results import allocations_after, closures_after
 from projections.rooms.directory.events import DIRECTORY_TYPES
-from projections.rooms.directory.format_levels import POSITIONS_LEVEL
+from projections.rooms.directory.format_levels import POSITIONS_LEVEL, SEVENTH_LEVEL
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.catalog import ALL_ROOMS, Catalog, CatalogRows
 from projections.rooms.domain.meeting_times import Hours, is_weekly, weeks_in
@@ -135,6 +135,11 @@ class WriteModel:
     def opened_term_count(self) -> int:
         """The number of terms opened so far, which is also the number of the latest term."""
         return len(self.terms) + len(self.closed_terms)
+
+    @property
+    def has_reversible_releases(self) -> bool:
+        """Whether the log's format level allows `Released.is_reversible`."""
+        return self.directory.format_level >= SEVENTH_LEVEL
 
     def term_by_number(self, number: int) -> Term:
         """Return the open term with this number."""
@@ -534,12 +539,14 @@ class WriteModel:
         term = self._terms_by_number[outcome.term]
         transaction = body[0], event.request_id
         rooms = unsplit_rooms(term, transaction, outcome)
-        _, _, _, released_at, by_import, _ = body
+        _, _, _, released_at, by_import, _, is_reversible = body
         past = (
             remaining_after_release(self.placements(transaction)[1], Times.during(released_at)) if released_at else ()
         )
+        if is_reversible:
+            term.record_reversible_release(transaction, seq)
         # The releases of older imports have no attribution, and must leave the state's digest as it was.
-        if by_import and attribution_of(event) is not None:
+        elif by_import and attribution_of(event) is not None:
             term.reinstatable[transaction] = term.split.get(transaction, SplitAllocation((), is_weekly=False))
         term.remove_split_allocation(transaction)
         term.release(rooms)
@@ -555,12 +562,12 @@ class WriteModel:
         assert outcome is not None and outcome.released_seq, "only a released allocation can be reinstated"
         term = self._terms_by_number[outcome.term]
         _, _, skipped = body
-        placements = placements_of(outcome, term.reinstatable[transaction])
+        placements = placements_before_release(term, transaction, outcome)
         if skipped:
             placements = remaining_after_release(placements, Times.during(skipped))
             outcome = outcome._replace(now=RoomSelection(*selection_of(term.catalog, placements)))
-        rooms, term.reinstatable[transaction] = _divide_placements(term, placements, outcome.hours)
-        term.reinstate(transaction, rooms)
+        rooms, split = _divide_placements(term, placements, outcome.hours)
+        term.reinstate(transaction, rooms, split)
         self._record_change(term, transaction, event, seq)
         term.count_transaction(self.shares.count_transaction(term.number, body[0], outcome.program_id))
         key = transaction_lookup_key(*transaction)
@@ -642,6 +649,12 @@ def placements_of(outcome: TransactionOutcome, split: SplitAllocation | None) ->
         partial_placements.get(placement.room, placement)
         for placement in initial_placements(outcome.rooms, outcome.hours)
     )
+
+
+def placements_before_release(term: Term, key: TransactionKey, outcome: TransactionOutcome) -> Placements:
+    """Return the placements that a reinstatement gives back to a released allocation."""
+    assert term.can_reinstate(key, outcome.released_seq), "the release can no longer be reversed"
+    return placements_of(outcome, term.released_splits.get(key) or term.reinstatable.get(key))
 
 
 def _divide_placements(term: Term, placements: Placements, hours: Hours) -> tuple[RoomSet, SplitAllocation]:

@@ -423,7 +423,8 @@ def test_a12_release_by_the_registrar_requires_a_reason(driver: Driver) -> None:
         assert refusal.code == "BAD_FIELD" and "reason" in refusal.reason
     assert driver.do(Release("t1", 1, "operator:registrar", "water damage")).code == "RELEASED"
     [released] = driver.events("Released")
-    assert (released.actor, record_of(released)) == ("operator:registrar", Released(1, "water damage"))
+    assert released.actor == "operator:registrar"
+    assert record_of(released) == Released(1, "water damage", is_reversible=True)
     assert driver.do(Release("t1", 1, "operator:registrar", " ")).code == "RELEASED", "a retry ignores the reason"
 
 

@@ -29,16 +29,20 @@ from ops.config.command_lines import pasteable_command, pasteable_option
 from ops.config.time_zone import current_moment
 from ops.errors import REFUSED, OperationError
 from ops.services.bookings.correct import RoomMove
-from ops.services.bookings.undo import plan_undo
+from ops.services.bookings.last_change import find_change_to_undo
+from ops.services.bookings.undo import plan_release_undo, plan_undo
+from ops.services.plans import CommandPlan
 from ops.text.actors import person_in_words
 from ops.text.effects import meeting_days_in_words
 from ops.text.formatting import printable_text
+from projections.rooms.commands import CorrectPlacements, Reinstate, Release
 from projections.rooms.domain.attribution import Attribution
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.release_undo import release_step_at
 from projections.rooms.queries.undo import (
     MeetingsEnded,
     UndoRefused,
     is_made_by,
-    last_correction,
     meetings_ended_since,
 )
 
@@ -110,10 +114,12 @@ def swap(room: str, other: str, term: str | None, limits: ScopeOptions, options:
 @yes_option
 @correction_options
 def undo(seq: int | None, is_whole_term: bool, yes: bool, options: CorrectionOptions) -> None:
-    """Reverse the correction that is event SEQ of the log (default: your own last correction).
+    """Reverse the correction or release that is event SEQ of the log (default: your own last change).
 
-    Meetings that have ended since stay as they were. The reversal is a new correction, so it can be undone too.
-    It is refused if a later change conflicts with it. In a terminal, you must confirm the undo of someone else's.
+    Meetings that have ended since stay as they were. The reversal is a new change, so it can be undone too. It is
+    refused if a later change conflicts with it. In a terminal, you must confirm the undo of someone else's.
+
+    If your last change was of another kind, such as an import, nothing is undone, and the error names the remedy.
 
     \b
     Examples:
@@ -128,30 +134,45 @@ def undo(seq: int | None, is_whole_term: bool, yes: bool, options: CorrectionOpt
     sender = options.submission_options
     now = None if is_whole_term else current_moment()  # only loading the history sets the logged time zone
     base = attempt.empty_correction(term, options.principal, history.seq)
-    seq = seq or last_correction(history, base.actor, caller)
+    try:
+        seq = seq or find_change_to_undo(history, base.actor, caller)
+    except UndoRefused as refusal:
+        raise OperationError(printable_text(str(refusal)), REFUSED) from None
     if seq is None:
         who = f"{caller.name} ({base.actor})" if caller.name else base.actor
-        raise OperationError(printable_text(f"{who} has made no correction; give the SEQ of the one to undo"), REFUSED)
+        raise OperationError(printable_text(f"{who} has made no change; give the SEQ of the one to undo"), REFUSED)
     flags = "--whole-term" if now is None else "", pasteable_option("--reason", options.reason)
     retry_command = pasteable_command("room undo", (seq,), *flags, *retry_options(base, sender))
+    release = release_step_at(history, seq)
+    plan: CommandPlan[CorrectPlacements | Reinstate | Release]
     try:
-        plan = plan_undo(history, sender.actor, seq, attempt, now)
+        if release is None:
+            plan = plan_undo(history, sender.actor, seq, attempt, now)
+        else:
+            plan = plan_release_undo(history, sender.actor, release, attempt, now)
     except UndoRefused as refusal:
         remedy = "; add --whole-term to change past meetings too" if isinstance(refusal, MeetingsEnded) else ""
         if not attempt.may_be_retry:
             raise OperationError(printable_text(f"{refusal}{remedy}"), REFUSED) from None
         submit_correction(CorrectionDraft(base, retry_command, None, f"{refusal}{remedy}"), sender)
         return
-    note = history.event_summary(seq)
-    assert note is not None, "a correction is stored as a note"
-    author = person_in_words(history, seq, ENGLISH) or note.actor
-    echo(printable_text(f"undoing event {seq} of {author}: {dict(note.body)['reason']}"), err=True)
+    actor, reason = _actor_and_reason(history, seq)
+    author = person_in_words(history, seq, ENGLISH) or actor
+    echo(printable_text(f"undoing event {seq} of {author}: {reason}"), err=True)
     if now is not None and (kept := meetings_ended_since(history, seq, now)):
         days = meeting_days_in_words(kept, ENGLISH)
         # Without a preview, the note comes too late for adding the option.
         remedy = "add --whole-term" if options.is_dry_run else f"undo this undo, then undo {seq} with --whole-term"
         echo(f"note: the meetings on {days} stay as they were; to change them too, {remedy}", err=True)
-    is_own = note.actor == base.actor and is_made_by(history, seq, caller)
+    is_own = actor == base.actor and is_made_by(history, seq, caller)
     if not is_own and sys.stdin.isatty() and not options.is_dry_run:
         ask_confirmation(f"Event {seq} is not your own change. Undo it?", yes)
     submit_correction(CorrectionDraft.from_plan(history, plan, retry_command), sender)
+
+
+def _actor_and_reason(history: RequestHistory, seq: int) -> tuple[str, str]:
+    if (release := release_step_at(history, seq)) is not None:
+        return release.actor, release.reason or release.kind.lower()
+    note = history.event_summary(seq)
+    assert note is not None, "a correction is stored as a note"
+    return note.actor, dict(note.body)["reason"]

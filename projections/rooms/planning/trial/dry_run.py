@@ -193,7 +193,7 @@ class DryRun:
     def release(self, transaction_id: str, faculty_id: int) -> None:
         release = Release(transaction_id, faculty_id, faculty_actor(faculty_id), "", since=self.since, by_import=True)
         if isinstance(decision := self._decide(release), Accepted):
-            # Only a release with an attribution can be reversed.
+            # Before format level 7, only a release with an attribution can be reversed.
             events = tuple(with_attribution(event, Attribution(import_id="preview")) for event in decision.events)
             self._apply_decision(Accepted(events, None))
 

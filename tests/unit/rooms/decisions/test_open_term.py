@@ -179,7 +179,7 @@ def test_room_list_replaces_sample_rooms_and_releases_their_allocations(driver: 
     assert driver.do(OpenTerm("o1", term, rooms, ANA)) == TermChangeResult("o1", term)
     [released] = driver.events("Released")
     assert (released.actor, released.request_id) == (ANA, "t1")
-    assert record_of(released) == Released(1, "the sample rooms were replaced")
+    assert record_of(released) == Released(1, "the sample rooms were replaced", is_reversible=True)
     assert driver.allocate("t4", 2, 0, term=term).classrooms == ("101", "102")
     assert driver.reserve("t5", 1, 0, term=term).code == "NOT_ENOUGH_ROOMS"
     assert check_rooms(driver.batches) == []

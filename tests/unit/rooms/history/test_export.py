@@ -70,6 +70,7 @@ def test_other_events_are_exported_with_named_fields(lines: list[dict[str, objec
         "transaction_id": TRANSACTION,
         "faculty_id": 3,
         "reason": "roof",
+        "is_reversible": True,
         "moment": moment,
     }
     assert body(lines, "FacultyRegistered") == {"faculty_id": 3, "faculty": "Ingeniería"}

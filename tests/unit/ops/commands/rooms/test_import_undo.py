@@ -214,7 +214,7 @@ def test_preview_does_not_call_a_closed_room_just_taken(campus, language, word):
             {"drawing": "changed_since", "algebra": "room_taken"},
         ),
         (lambda campus: campus.correct(closes=("A2",), **on("2027-04-05")), {"algebra": "room_taken"}),
-        (lambda campus: campus.set_dates(TERM, "2027-02-22", "2027-04-16"), {"algebra": "term_changed"}),
+        (lambda campus: campus.set_dates(TERM, "2027-02-22", "2027-04-08"), {"algebra": "term_changed"}),
         (
             lambda campus: campus.reserve(
                 "again", 1, 0, term=TERM, accept=True, fit=Requirements(50, hours=MONDAY, group="algebra")
@@ -306,9 +306,8 @@ def test_later_exam_does_not_keep_a_section_from_being_reinstated(campus):
     assert undo(campus) == {"algebra": "reinstate"}
 
 
-def test_only_the_named_release_of_an_import_can_be_reversed(campus):
+def test_only_the_named_release_can_be_reversed(campus):
     older_seq = release(campus, "algebra")
-    assert campus.do(Reinstate("algebra", 1, OPERATOR, "undo", older_seq)).code == OVERTAKEN
     campus.book("choir", hours=TUESDAY, seats=60)
     with campus.acting_as(IMPORT):
         seq = release(campus, "choir")
