@@ -1,6 +1,7 @@
 """Parse HTML form submissions, refusing oversized ones while they arrive."""
 
 from typing import Final
+from uuid import NAMESPACE_OID, uuid4, uuid5
 
 from starlette.datastructures import FormData
 from starlette.exceptions import HTTPException
@@ -16,6 +17,9 @@ FORM_BYTES_MAX: Final = 1_000_000
 
 FIELD_BYTES_MAX: Final = 200_000
 """Maximum size of one field, since decoding takes up to 80 times as much memory. The longest is an encoded URL."""
+
+_NOT_PART_OF_CHANGE: Final = ("motivo", "visto")
+"""The reason and the displayed event, which may differ when a user repeats a change."""
 
 
 async def read_form(request: Request, *, accepts_file: bool = False) -> FormData:
@@ -33,3 +37,14 @@ async def read_form(request: Request, *, accepts_file: bool = False) -> FormData
     except HTTPException as error:
         # Starlette reports its limits as 400, but a URL-encoded form can fail only on size.
         raise HTTPException(error.status_code if is_multipart else 413) from None
+
+
+def submission_id(form: FormData) -> str:
+    """Return an id that is the same only if the same form is sent again with the same choices.
+
+    The field `id` alone would make a form that was changed after Back count as a retry, which changes nothing.
+    """
+    if not form.get("id"):
+        return str(uuid4())
+    choices = [(name, str(value)) for name, value in form.multi_items() if value and name not in _NOT_PART_OF_CHANGE]
+    return str(uuid5(NAMESPACE_OID, repr(sorted(choices))))
