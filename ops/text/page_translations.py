@@ -24,6 +24,6 @@ class _PageTranslations(Translations):
 
 
 @cache
-def get_page_translations(language: str) -> Translations:
+def get_page_translations(language: str, *, is_operator: bool = False) -> Translations:
     """Return the message catalog for one of LANGUAGES."""
-    return _PageTranslations(language, load_catalog(language))
+    return _PageTranslations(language, load_catalog(language), shows_internals=is_operator)

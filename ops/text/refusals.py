@@ -1,6 +1,6 @@
 """Translate the reasons for the cluster's refusals.
 
-A reason is translated from the code and values of its `DetailedReason`.
+A reason is translated from the code and values of its `DetailedReason`. Pages show the original only to operators.
 """
 
 import re
@@ -29,8 +29,9 @@ def translate_refusal(reason: str | None, translate: Translations) -> str:
     """Translate the reason for a refusal. Return "" if it has no translation; pages then explain only its code."""
     if isinstance(reason, DetailedReason) and reason.code in term_rules.VIOLATION_TEXTS:
         return violation_in_words(reason.code, reason.values, translate)
+    shows_original = translate.language == ENGLISH and translate.shows_internals
     # The servers' English text would show the name of a year.
-    if reason is None or (translate.language == ENGLISH and not _is_about_a_years_room(reason)):
+    if reason is None or (shows_original and not _is_about_a_years_room(reason)):
         return reason or ""
     if isinstance(reason, DetailedReason):
         text = _translate_reason_code(reason.code, reason.values, translate)

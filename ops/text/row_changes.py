@@ -12,7 +12,7 @@ from ops.text.instructors import instructors_in_words
 from ops.text.refusals import ENGLISH, translate_refusal
 from ops.text.requests import room_counts_in_words
 from ops.text.translations import Translations
-from projections.rooms.commands import ACCEPTED, DENIED, Result
+from projections.rooms.commands import ACCEPTED, DENIED, UNAVAILABLE, Result
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.planning.import_check import CheckRule, Violation
@@ -122,6 +122,8 @@ def _violation_in_words(violation: Violation, translate: Translations) -> str:
 def _cause_in_words(row: PreviewRow, result: Result | Res, shortage: Unassigned | None, translate: Translations) -> str:
     if result.status != DENIED:
         code = result.code if result.code in translate.table("imports.codes") else "other"
+        if code == "other" and result.status == UNAVAILABLE and not translate.shows_internals:
+            code = "UNAVAILABLE"
         fallback = translate(f"imports.codes.{code}", reason=result.reason or result.status)
         return str(translate_refusal(result.reason, translate)) or fallback
     if row.is_refused and row.original and any(change.field == NEEDS and change.after for change in row.changes):

@@ -23,10 +23,14 @@ _EMPHASIS: Final = re.compile(r"\*(.+?)\*")
 
 
 class Translations:
-    """The message catalog of one language. Keys are dotted paths, as in `translate("session.title")`."""
+    """The message catalog of one language. Keys are dotted paths, as in `translate("session.title")`.
 
-    def __init__(self, language: str, tables: Mapping[str, Any]) -> None:
+    `shows_internals` is whether the reader may see the servers' own messages, which name addresses and protocol fields.
+    """
+
+    def __init__(self, language: str, tables: Mapping[str, Any], *, shows_internals: bool = True) -> None:
         self.language = language
+        self.shows_internals = shows_internals
         self._tables = tables
 
     def __call__(self, key: str, /, **fields: object) -> str:
@@ -37,6 +41,10 @@ class Translations:
         """Return a translation as HTML, with fields escaped and *emphasis* in bold. Raises KeyError."""
         pattern = _template_to_html(self._message_template(key, fields))
         return pattern.format(**self._format_fields(fields)) if "{" in pattern or "}" in pattern else pattern
+
+    def for_operators(self, message: str | None) -> str:
+        """Return an internal message, or "" if the reader could not act on it."""
+        return message if message and self.shows_internals else ""
 
     def table(self, key: str) -> Mapping[str, str]:
         """Return a whole table of translations, for use by a script. Raises KeyError."""

@@ -28,11 +28,12 @@ from ops.cluster.grants.model import FEED_PATH
 from ops.text.translations import get_translations
 from ops.web import sessions
 from ops.web.api.dispatcher import wants_event_stream
-from ops.web.api.problems import RETRY_AFTER_S, unavailable_error
+from ops.web.api.problems import unavailable_error
 from ops.web.authentication import UserSessions
 from ops.web.authentication.proxy import proxy_user_name
 from ops.web.chat import landing_page
 from ops.web.live.log_follower import LogFollower
+from ops.web.outages import Outage, outage_to_report, with_outage
 from ops.web.rooms.pages.administration import access, log, system_status
 from ops.web.rooms.pages.bookings import new_request
 from ops.web.rooms.pages.schedules import calendars, public_timetable
@@ -72,7 +73,7 @@ class ReadinessMiddleware:
         self._log_wait: asyncio.Task[None] | None = None
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        if scope["type"] == "lifespan" or scope["path"] == sessions.STATUS or scope["path"].startswith("/static/"):
+        if scope["type"] == "lifespan" or not _needs_read_model(scope):
             await self._app(scope, receive, send)
             return
         if self._is_log_unread() and (_is_made_from_log(scope) or _plans_change(scope)):
@@ -116,10 +117,7 @@ class ReadinessMiddleware:
             text_key = "follower.unreadable"
         else:
             text_key = "follower.form_too_early" if _is_write(scope) else "session.starting"
-        response = unavailable_response(scope, "the web server is still reading the log", text_key)
-        if not _is_write(scope):  # a refresh would discard the form
-            response.headers["Refresh"] = str(RETRY_AFTER_S)
-        return response
+        return outage_responder(self._app, Outage(text_key, "the web server is still reading the log", reloads=True))
 
     def _should_refuse(self) -> bool:
         """Return whether grant holders have another interface to try. If not, outdated pages are better than none."""
@@ -144,9 +142,10 @@ class ReadinessMiddleware:
             is_ready = self._follower.why_not_ready() is None
             return PlainTextResponse("ok\n") if is_ready else PlainTextResponse("no\n", 503)
         if is_refused and (shortage := self._follower.primary.copy_shortage):
-            return unavailable_response(scope, shortage, "follower.too_few_copies")
+            return outage_responder(self._app, Outage("follower.too_few_copies", shortage))
         if is_refused:
-            return unavailable_response(scope, "this web interface is not level with a primary", "follower.behind")
+            outage = Outage("follower.behind", "this web interface is not level with a primary")
+            return outage_responder(self._app, outage)
         return self._app
 
     async def _confirm(self, scope: Scope) -> bool:
@@ -215,6 +214,11 @@ class ReadinessMiddleware:
         return person is None or (person.attribution.via != CONSOLE and path != sessions.SIGN_OUT)
 
 
+def _needs_read_model(scope: Scope) -> bool:
+    is_static = scope["path"] == sessions.STATUS or scope["path"].startswith("/static/")
+    return not is_static and outage_to_report(scope) is None
+
+
 def _is_write(scope: Scope) -> bool:
     return scope["type"] == "http" and scope["method"] not in ("GET", "HEAD")
 
@@ -262,9 +266,23 @@ def _seen_seq(request: Request) -> int:
         return 0
 
 
-def unavailable_response(scope: Scope, api_reason: str, page_text_key: str) -> Response:
-    """Return a 503 that asks for the same request again."""
-    if is_api_call(scope):
-        return unavailable_error(api_reason).to_response()
-    translate = get_translations(sessions.preferred_language(HTTPConnection(scope)))
-    return PlainTextResponse(translate(page_text_key), 503, {"Retry-After": str(RETRY_AFTER_S)})
+def outage_responder(site: ASGIApp, outage: Outage) -> ASGIApp:
+    """Return an application that reports the outage. `site` renders the page, because it knows the user's menu."""
+
+    async def respond(scope: Scope, receive: Receive, send: Send) -> None:
+        if is_api_call(scope):
+            response = unavailable_error(outage.reason).to_response()
+            response.headers.update(outage.headers(scope["method"]))
+            await response(scope, receive, send)
+        elif scope["path"].startswith(FEED_PATH):
+            text = get_translations(sessions.preferred_language(HTTPConnection(scope)))(outage.text_key)
+            await PlainTextResponse(text, 503, outage.headers(scope["method"]))(scope, receive, send)
+        else:
+            await site(with_outage(scope, outage), _receive_no_body if outage.has_begun else receive, send)
+
+    return respond
+
+
+async def _receive_no_body() -> Message:
+    """Replace the `receive` of an interrupted request, which would block if its body has been read."""
+    return {"type": "http.request"}

@@ -9,10 +9,10 @@ from functools import cache, partial
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 from urllib.parse import urlencode
+from uuid import uuid4
 
 from jinja2 import ChoiceLoader, Environment, FileSystemLoader, PrefixLoader, StrictUndefined
 from starlette.applications import Starlette
-from starlette.exceptions import HTTPException
 from starlette.middleware import Middleware
 from starlette.requests import HTTPConnection, Request
 from starlette.responses import HTMLResponse, JSONResponse, RedirectResponse, Response
@@ -22,15 +22,11 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 from starlette.websockets import WebSocket, WebSocketDisconnect
 
 from nodes.process.version import version
-from ops.cluster.grants.model import ChangeRejected, NoPrimary
 from ops.config.time_zone import is_zone_unknown, zone_name
-from ops.services.errors import Forbidden, InvalidInput, input_error_in_words
 from ops.text.dates import date_range_with_year_in_words, timestamp_in_words
-from ops.text.page_translations import get_page_translations
 from ops.text.term_labels import term_label
 from ops.text.translations import (
     LANGUAGES,
-    Translations,
     format_date_and_time,
     format_local_date,
     format_time_of_day,
@@ -39,14 +35,15 @@ from ops.web import sessions
 from ops.web.authentication import SignedInUser, UserSessions
 from ops.web.authentication.middleware import LoginRequiredMiddleware
 from ops.web.authentication.routes import build_routes as build_sign_in_routes
+from ops.web.error_pages import ErrorPages
 from ops.web.forked_workers import ForkedWorkerPool
 from ops.web.grant_forwarding import forward_grants_to_primary
-from ops.web.live.log_follower import LocalServerStopped
 from ops.web.live_updates import Freshness, LiveUpdateHub, UpdatesMissed, freshness_to_dict
 from ops.web.requester_routes import RequesterRoutes
 from ops.web.routes import Access, PageRoute, StreamRoute, check_access_declared
 from ops.web.security_middleware import add_security_middleware, is_api_call
-from ops.web.sessions import LOAD_ANEW, current_user, is_requester
+from ops.web.sessions import LOAD_ANEW, Page, current_user, is_requester
+from ops.web.sessions import translations_for as translations_for
 from ops.web.shared_refreshes import SharedRefreshMiddleware
 from ops.web.template_cache import TemplateCache
 
@@ -94,6 +91,7 @@ class WebApp:
     read_seq                 returns the sequence number of the last event that the pages reflect
     own_authentication_path  path prefix under which this application does its own authentication
     public_path              path under which its pages need no sign-in
+    render_public_error      renders the error page of those pages
     api                      serves everything under /api, without sessions
     university               the university's name, which the pages of all applications show
 
@@ -111,6 +109,7 @@ class WebApp:
     own_authentication_path: str | None = None
     api: ASGIApp | None = None
     public_path: str | None = None
+    render_public_error: Page | None = None
     requester_navigation: Sequence[NavigationEntry] = ()
     university: str = ""
     help_path: str | None = None
@@ -163,6 +162,7 @@ def build_asgi_app(
         *(route for part in parts for route in part.routes),
     ]
     check_access_declared(routes, partial(sessions.needs_session, exempt_prefixes=tuple(exempt_prefixes)))
+    error_pages = ErrorPages(_render_error_template)
     app = Starlette(
         routes=[
             RequesterRoutes([route for route in routes if route.access.includes_requesters], exempt_prefixes),
@@ -171,18 +171,10 @@ def build_asgi_app(
             _mount_static_files("/static", HERE),
         ],
         middleware=[
-            Middleware(LoginRequiredMiddleware, people=people, exempt_prefixes=exempt_prefixes),
+            Middleware(LoginRequiredMiddleware, people, error_pages.render_outage, exempt_prefixes),
             Middleware(SharedRefreshMiddleware, hub=site.hub, exempt_prefixes=exempt_prefixes),
         ],
-        exception_handlers={
-            HTTPException: _handle_http_error,
-            NoPrimary: _handle_no_primary,
-            LocalServerStopped: _handle_local_server_stopped,
-            ChangeRejected: _handle_change_rejected,
-            Forbidden: _handle_forbidden,
-            InvalidInput: _handle_invalid_input,
-            Exception: _handle_server_error,
-        },
+        exception_handlers=error_pages.exception_handlers(),
         lifespan=_lifespan,
     )
     app.state.site = site
@@ -201,12 +193,14 @@ def render_template(request: Request, template: str, status: int = 200, **values
 
         translate(key, ...)  a text in the reader's language, with its fields filled in
         words(key)           a table of such texts, for a script
+        for_operators(text)  an internal message, or "" unless the reader is an operator
         number(n)            a number formatted for the reader's language
         clock(us), day(us)   the time of day and the date of a timestamp
         moment(us)           the time of day, with the date unless it is today
         date_and_minute(us)  the date in words, with the hour and minute
         dated_range(a, b)    a range of dates in words, with the year
         term_label(name)     a term's name, or "Between terms" for a year
+        new_form_id()        a value for the field `id` (see ops.web.forms.submission_id)
         zone                 the name of the time zone; `is_zone_unknown` if it is UTC only by default
         person               the signed-in person (ops.web.authentication.SignedInUser), or None
         university           the university's name, or "" if it is not set
@@ -222,6 +216,7 @@ def render_template(request: Request, template: str, status: int = 200, **values
     common_values = {
         "translate": texts.translate_html,
         "words": texts.table,
+        "for_operators": texts.for_operators,
         "number": texts.format_number,
         "clock": format_time_of_day,
         "day": format_local_date,
@@ -230,6 +225,7 @@ def render_template(request: Request, template: str, status: int = 200, **values
         "dated_range": partial(date_range_with_year_in_words, translate=texts),
         "term_label": partial(term_label, translate=texts),
         "zone": zone_name(),
+        "new_form_id": uuid4,
         "is_zone_unknown": is_zone_unknown(),
         "person": person,
         "university": site.university,
@@ -286,11 +282,6 @@ def render_page_in_worker(endpoint: Callable[[Request], Response]) -> Callable[[
 def get_site_context(request: HTTPConnection) -> SiteContext:
     site: SiteContext = request.app.state.site
     return site
-
-
-def translations_for(request: HTTPConnection) -> Translations:
-    """Return the translations for the language that the reader selected, or else the browser's preferred one."""
-    return get_page_translations(sessions.preferred_language(request))
 
 
 def _mount_static_files(path: str, folder: Path) -> Mount:
@@ -366,42 +357,9 @@ async def _stream_live_updates(websocket: WebSocket) -> None:
         pass
 
 
-def render_error_page(
-    request: Request, error: HTTPException, template: str = "refusal.html", **values: Any
-) -> Response:
-    """Render the error page for an HTTPException, with its `detail` if that is a custom message."""
-    status = error.status_code if error.status_code in (403, 404, 405, 413, 503) else 400
-    custom = error.detail if error.detail != HTTPException(error.status_code).detail else None
-    return render_template(request, template, error.status_code, reason=f"refusal.{status}", sentence=custom, **values)
-
-
-async def _handle_http_error(request: Request, error: Exception) -> Response:
-    assert isinstance(error, HTTPException)
-    return render_error_page(request, error)
-
-
-async def _handle_no_primary(request: Request, _error: Exception) -> Response:
-    return render_error_page(request, HTTPException(503, translations_for(request)("access.no_primary")))
-
-
-async def _handle_local_server_stopped(request: Request, _error: Exception) -> Response:
-    return render_error_page(request, HTTPException(503, translations_for(request)("follower.server_stopped")))
-
-
-async def _handle_change_rejected(request: Request, error: Exception) -> Response:
-    return render_error_page(request, HTTPException(409, str(error)))
-
-
-async def _handle_forbidden(request: Request, _error: Exception) -> Response:
-    return render_error_page(request, HTTPException(403))
-
-
-async def _handle_invalid_input(request: Request, error: Exception) -> Response:
-    """Render the error of a use case that the form does not show beside a field."""
-    assert isinstance(error, InvalidInput)
-    return render_error_page(request, HTTPException(400, input_error_in_words(error, translations_for(request))))
-
-
-async def _handle_server_error(request: Request, _error: Exception) -> Response:
-    """Render the error page for an unhandled exception. The traceback goes to the log."""
-    return render_template(request, "refusal.html", 500, reason="refusal.500", sentence=None)
+def _render_error_template(request: Request, status: int, **values: Any) -> Response:
+    """Render an error in the layout of the failed page. A proxy may pass on nothing but the public pages."""
+    for part in get_site_context(request).apps:
+        if part.render_public_error and f"{request.scope['path']}/".startswith(f"{part.public_path}/"):
+            return part.render_public_error(request, status=status, **values)
+    return render_template(request, "refusal.html", status, **values)

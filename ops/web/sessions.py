@@ -10,7 +10,8 @@ from starlette.responses import RedirectResponse, Response
 from starlette.websockets import WebSocket
 
 from nodes.config.oidc import CALLBACK_PATH
-from ops.text.translations import LANGUAGES, negotiate_language
+from ops.text.page_translations import get_page_translations
+from ops.text.translations import LANGUAGES, Translations, negotiate_language
 from ops.web.authentication import SignedInUser
 from ops.web.forms import read_form
 from ops.web.security_middleware import RESPONSE_HEADER_BYTES_MAX
@@ -73,6 +74,22 @@ def preferred_language(request: HTTPConnection) -> str:
     """Return the language that the reader selected, or else the browser's preferred one among LANGUAGES."""
     language = request.cookies.get(_LANGUAGE_COOKIE)
     return language if language in LANGUAGES else negotiate_language(request.headers.get("accept-language", ""))
+
+
+def translations_for(request: HTTPConnection) -> Translations:
+    """Return the translations for the language that the reader selected, or else the browser's preferred one."""
+    person = current_user(request)
+    is_operator = person is not None and person.operator is not None
+    return get_page_translations(preferred_language(request), is_operator=is_operator)
+
+
+def record_started_change(request: HTTPConnection) -> None:
+    """Note that the request is about to change something, so that an error page does not deny it."""
+    request.state.has_started_change = True
+
+
+def has_started_change(request: HTTPConnection) -> bool:
+    return getattr(request.state, "has_started_change", False)
 
 
 async def check_session(_request: Request) -> Response:

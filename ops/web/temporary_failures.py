@@ -12,7 +12,8 @@ from starlette.requests import ClientDisconnect
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from es.durable_files import DISK_REFUSES
-from ops.web.readiness import unavailable_response
+from ops.web.outages import Outage
+from ops.web.readiness import outage_responder
 
 
 class TemporaryFailureMiddleware:
@@ -47,10 +48,10 @@ class TemporaryFailureMiddleware:
             held_messages.clear()
             if is_disk_error:
                 logging.getLogger(__name__).warning("could not write to the disk: %s", error)
-                response = unavailable_response(scope, "this web interface could not write to its disk", "refusal.disk")
+                outage = Outage("refusal.disk", "this web interface could not write to its disk", has_begun=True)
             else:
-                response = unavailable_response(scope, "this web interface is stopping", "refusal.stopping")
-            await response(scope, receive, send)
+                outage = Outage("refusal.stopping", "this web interface is stopping", has_begun=True)
+            await outage_responder(self._app, outage)(scope, receive, send)
         finally:
             for message in held_messages:
                 await send(message)

@@ -21,7 +21,10 @@ class Browser:
         return self._api.send("GET", path, headers=self.headers)
 
     def post(self, path, **fields):
-        return self._api.send("POST", path, urlencode(fields, doseq=True).encode(), headers=self.headers)
+        """Post a form. Only the redirect to a new secret is followed."""
+        reply = self._api.send("POST", path, urlencode(fields, doseq=True).encode(), headers=self.headers)
+        shows_secret = reply.status == 303 and "creado=" in reply.headers["Location"]
+        return self.get(reply.headers["Location"]) if shows_secret else reply
 
     def upload(self, path, text, **fields):
         parts = [f'name="{name}"\r\n\r\n{value}' for name, value in fields.items()]

@@ -85,7 +85,10 @@ class ProductionCluster:
         self.token = self.machines.run("a", "aulario web token new bookings --as 'program:1/*' --as faculty:1").strip()
         self.console_cookie = self._sign_in(self.machines.run("a", "aulario web link"))
         fields = {"nombre": "Coordinator", "rol": "coordinador", "facultad": 1}
-        self.cookie = self._sign_in(self._post(interface_of("a"), "/sistema/accesos", fields, self.console_cookie).text)
+        reply = self._post(interface_of("a"), "/sistema/accesos", fields, self.console_cookie)
+        if reply.location:  # an earlier release responds with the page itself
+            reply = self._send(interface_of("a"), "GET", reply.location, None, {"Cookie": self.console_cookie})
+        self.cookie = self._sign_in(reply.text)
 
     def start(self, process: str) -> None:
         machine = process.removeprefix("web-")

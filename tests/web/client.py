@@ -129,6 +129,8 @@ class Element:
 class Client(Element):
     """One browser tab. As an `Element`, it is the current page; `response` is the response that the page came from."""
 
+    expects_server_error = False
+
     def __init__(self, site_url: str, language: str = "es") -> None:
         self.url = self._site_url = site_url
         self.cookies: dict[str, str] = {}
@@ -162,7 +164,7 @@ class Client(Element):
             connection.request(method, _escaped(url.removeprefix(self._site_url)), body, all_headers)
             reply = connection.getresponse()
             response = Response(method, url, reply.status, reply.headers, reply.read())
-        assert response.status != 500, f"{method} {url} caused an internal server error"
+        assert response.status != 500 or self.expects_server_error, f"{method} {url} caused an internal server error"
         for header in response.headers.get_all("Set-Cookie", ()):
             for name, cookie in SimpleCookie(header).items():
                 self.cookies[name] = cookie.coded_value

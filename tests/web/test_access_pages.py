@@ -9,7 +9,7 @@ from ops.lab.scratch_directory import find_free_base_port
 from tests.api.feeds import grants_of
 from tests.process.running_cluster import aulario, wait_for
 from tests.unit.rooms.driver import Driver
-from tests.unit.rooms.spring_campus import TODAY
+from tests.unit.rooms.spring_campus import TERM, TODAY
 from tests.web.public_site import DAY, campus_with
 from tests.web.site import pages_of
 
@@ -46,12 +46,46 @@ def test_operator_creates_a_link_by_keyboard_and_its_code_works_without_javascri
     coordinator = browse("/entrar", signed_in=False)
     coordinator.fill("Código", page.locator(".new-link .code").inner_text())
     coordinator.press_enter("Código")
+    assert page.reload().request.method == "GET"
+    expect(page.locator("#secret-gone")).to_be_visible()
+    expect(page.locator(".new-link")).to_have_count(0)
     assert coordinator.text(".who .name") == "Luisa Ortega"
     page.get_by_role("link", name="Luisa Ortega").click()
     page.get_by_role("button", name="Revocar: Luisa Ortega").click()
     expect(page.locator("#links")).to_have_count(0)
     coordinator.reload()
     assert coordinator.count("#sign-in") == 1
+
+
+@pytest.mark.parametrize(
+    ("path", "name_field", "button", "secret_field"),
+    [
+        ("/sistema/accesos", "#nombre", "Crear un enlace", "#enlace"),
+        ("/sistema/accesos", "#token-name", "Crear un token", "#token"),
+        (f"/aulas/calendario?programa=Botany&periodo={TERM}", None, "Crear", "input[readonly]"),
+    ],
+    ids=["link", "token", "feed"],
+)
+def test_reloading_or_resending_creates_no_second_secret(site, browse, path, name_field, button, secret_field):
+    grants = grants_of(site.cluster.directory)
+    before = grants.list_valid_grants()
+    page = browse(path)
+    if name_field:
+        page.fill(name_field, "once")
+        page.check("[value=lector]")
+    form = page.node
+    page.click(button)
+    secret = page.find(secret_field)["value"]
+    assert secret[-16:] not in page.url and page.response.method == "GET"
+
+    page.reload()
+    assert secret not in page.response.text and page.count("#secret-gone") == 1
+    page.node = form
+    page.click(button)
+    assert page.count("#secret-gone") == 1
+    created = [grant for grant in grants.list_valid_grants() if grant not in before]
+    grants.revoke(created)
+    assert len(created) == 1
 
 
 def test_loading_a_named_link_signs_nobody_in_until_its_button_is_pressed(visit, browse):

@@ -102,11 +102,19 @@ def test_double_click_and_resubmission_create_one_request(site: Site, visit: Vis
     first = page.url
     page.go_back()
     expect(page.locator("main")).to_contain_text("Este formulario ya se envió.")
+    form_url = page.url
     fill(page, "Geología")
     page.get_by_role("button", name="Solicitar").click()
     page.wait_for_url(first)
     page.reload()
     assert confirmed_count(site, "Geología") == 1
+
+    page.goto(form_url)
+    fill(page, "Geofísica")
+    with page.expect_navigation():
+        page.get_by_role("button", name="Solicitar").click()
+    expect(page.get_by_role("alert")).to_contain_text("Ya había enviado este formulario")
+    assert first.endswith(page.get_by_role("link", name="Cambiar o cancelar la primera").get_attribute("href"))
 
 
 @pytest.mark.parametrize(

@@ -506,11 +506,12 @@ def test_operators_make_links_that_open_a_session_of_30_days(browse, visit):
     operator.press_enter("[type=search]:not(#site-search)")
     assert operator.url.endswith("/mensajes?q=lui")
     operator.click("Crear enlace para luis")
-    shown = visit.show(operator)
+    link = operator.text(".command")
+    shown = visit.show(operator)  # loads the page again
+    expect(shown.locator("#secret-gone")).to_be_visible()
     lead, link_box = (shown.locator(selector).bounding_box() for selector in (".lead", ".note"))
     assert link_box["y"] - lead["y"] - lead["height"] > 10, "the box of the link touches the text above it"
 
-    link = operator.text(".command")
     luis = visit(link, signed_in=False)
     expect(luis.locator("#state")).to_have_text("Conectado")
     [session] = [cookie for cookie in luis.context.cookies() if cookie["name"].endswith("-luis")]

@@ -1,10 +1,14 @@
 """Lecturers ask for rooms and coordinators answer, on the pages. It is Monday, 24 August 2026, at 10:00."""
 
 from itertools import count
+from urllib.parse import urlsplit
 from uuid import uuid4
 
 import pytest
+from playwright.sync_api import expect
 
+from ops.errors import UNREACHABLE, OperationError
+from ops.web.rooms.pages.bookings import booking as booking_page
 from tests.api.client import Api
 from tests.web.client import Upload
 from tests.web.requesters import (
@@ -18,6 +22,10 @@ from tests.web.requesters import (
     proxied_site,
 )
 
+SENT_BEFORE = (
+    "You have already sent this form, so nothing else was booked. "
+    "To add another booking with these values, send it again."
+)
 _numbers = count(1)
 
 
@@ -450,3 +458,68 @@ def test_today_warns_that_the_requester_teaches_then(site, room):
     assert "has both Tutorial and Optics on August 27" in page.find("#approvals li", account).text(".problem")
     requester.goto(url)
     requester.click("Withdraw")  # another test lists all pending requests of this faculty
+
+
+def test_form_changed_after_back_offers_the_first_request_or_another(site, visit, room):
+    page = visit(site.run("web", "link", "--as", "requester", "--name", "back").strip(), signed_in=False, language="en")
+    with page.expect_navigation(url="**/mi-semana"):
+        page.get_by_role("button", name="Sign in").click()
+    page.goto(f"/pedir/aula?aula={room}&titulo=Talk&fecha=2026-08-26&desde=14:00&hasta=15:00&facultad=1")
+
+    def send():
+        with page.expect_navigation():
+            page.get_by_role("button", name="Ask for this room").click()
+        return urlsplit(page.url).path
+
+    first = send()
+    page.go_back()
+    assert send() == first
+    page.go_back()
+    page.get_by_label("Date", exact=True).fill("2026-08-27")
+    expect(page.locator(".when")).to_contain_text("27")
+    send()
+    expect(page.get_by_role("alert")).to_have_text(f"{SENT_BEFORE} Change or cancel the first booking")
+    assert page.get_by_role("link", name="Change or cancel the first booking").get_attribute("href") == first
+    second = send()
+    assert second != first and second.startswith("/solicitudes/")
+
+
+@pytest.mark.parametrize("changed", ["titulo", "contacto", "aula", "facultad"])
+def test_changed_form_is_not_taken_for_a_retry(site, room, changed):
+    page = ProxyClient(site, OPERATOR)
+    values = {"aula": room, "titulo": "Talk", "fecha": "2026-08-26", "desde": "14:00", "hasta": "15:00"}
+    values |= {"facultad": "1", "contacto": "Eva", "id": str(uuid4())}
+    first = page.post("/pedir/aula", values).url
+    assert "reservada=1" in first and page.post("/pedir/aula", values).url == first
+
+    others = {"titulo": "Debate", "contacto": "Luis", "aula": "Senate", "facultad": "2"}
+    page.goto(page.post("/pedir/aula", values | {changed: others[changed]}).url)
+    assert page.text("main > [role=alert]") == f"{SENT_BEFORE} Change or cancel the first booking"
+    assert page.find("[name=id]")["value"] != values["id"]
+
+
+def test_cancel_form_resent_for_another_meeting_is_not_taken_for_a_retry(site, lecturer, coordinator, room):
+    url = ask(lecturer, room, "Seminar", repetir="semanal", ultimo="2026-09-09")
+    approve(coordinator, url)
+    lecturer.goto(url)
+    form = lecturer.node
+    lecturer.click(lecturer.find("#cancel button"))
+    lecturer.node = form
+    lecturer.check("[value=todas]")
+    lecturer.click(lecturer.find("#cancel button"))
+    assert "check it and confirm again" in lecturer.text("[role=alert]")
+
+
+@pytest.mark.parametrize("user", ["lecturer@example.edu", OPERATOR])
+def test_internal_error_keeps_the_menu_and_says_that_the_result_is_unknown(site, monkeypatch, room, user):
+    def fail(*_arguments, **_options):
+        raise OperationError("could not connect to tcp://127.0.0.1:1", UNREACHABLE)
+
+    page = ProxyClient(site, user)
+    monkeypatch.setattr(booking_page, "wait_for_request_number", fail)
+    page.expects_server_error = True
+    ask(page, room, "Unlucky")
+    assert page.response.status == 500 and page.count("header nav a") > 2
+    assert page.text("#advice").startswith("It is not known whether your change was made.")
+    assert ("tcp://" in page.text()) == (user == OPERATOR)
+    assert page.link("Back to the previous page")["href"].startswith("/pedir/aula?")

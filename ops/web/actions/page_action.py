@@ -10,7 +10,7 @@ from nodes.rooms.principals import Principal
 from nodes.rooms.wire.messages import ProgramRequest, RegistrarAnswer, RegistrarRequest, Res
 from ops.web.actions.commands import CommandSender
 from ops.web.authentication import UserSessions
-from ops.web.sessions import signed_in_user
+from ops.web.sessions import record_started_change, signed_in_user
 from projections.rooms.commands import Answer, Proposal, Reserve
 
 
@@ -23,6 +23,7 @@ class PageAction:
 
     def __init__(self, request: Request, description: str, /, **details: Any) -> None:
         self.person = signed_in_user(request)
+        self._request = request
         self._sessions: UserSessions = request.state.sessions
         self._description = description
         self._details = details
@@ -47,6 +48,7 @@ class PageAction:
 
     def record(self) -> None:
         """Append the action to the audit trail. Only an action that is not a single command must call this itself."""
+        record_started_change(self._request)
         self._sessions.record_in_audit_trail(self.person, self._description, **self._details)
 
     def _require_role(self, role: Principal | None) -> Principal:

@@ -9,10 +9,10 @@ from msgspec import Meta
 from starlette.responses import Response
 
 from ops.services.errors import InvalidInput, NotFound
+from ops.web.outages import RETRY_AFTER_S
 
 MEDIA_TYPE: Final = "application/problem+json"
 EVENT_STREAM: Final = "text/event-stream"
-RETRY_AFTER_S: Final = 1
 
 _API_NAMES: Final = {"first": "from", "last": "until", "when": "hours", "sheets": "sheet"}
 """The fields whose name in the API differs from that in the use cases."""

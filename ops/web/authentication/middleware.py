@@ -1,22 +1,25 @@
 """Identify the person behind each request, and require one outside the public paths."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from typing import Final
 from urllib.parse import quote
 
 from starlette.concurrency import run_in_threadpool
 from starlette.datastructures import URL
-from starlette.requests import HTTPConnection
-from starlette.responses import PlainTextResponse, RedirectResponse, Response
+from starlette.requests import HTTPConnection, Request
+from starlette.responses import RedirectResponse, Response
 from starlette.types import ASGIApp, Receive, Scope, Send
 from starlette.websockets import WebSocket, WebSocketClose
 
 from nodes.config.oidc import CALLBACK_PATH
+from nodes.keys.key_file import KeysError
 from nodes.rooms.principals import REQUESTER
 from ops.cluster.grants.model import GrantRefused, NoPrimary
-from ops.text.translations import get_translations
 from ops.web.authentication import SignedInUser, UserSessions
 from ops.web.authentication.oidc.sessions import COOKIE_PREFIX
 from ops.web.authentication.proxy import proxy_user_name
+from ops.web.outages import Outage, outage_to_report
 from ops.web.sessions import (
     LOAD_ANEW,
     SIGN_IN,
@@ -24,19 +27,27 @@ from ops.web.sessions import (
     cookie_name,
     needs_session,
     path_and_query,
-    preferred_language,
     reject_websocket,
 )
 from projections.rooms.domain.accounts import account_of
+
+_STARTING: Final = Outage("session.starting", reloads=True)
 
 
 class LoginRequiredMiddleware:
     """ASGI middleware that identifies the person, and redirects unauthenticated requests to the sign-in page."""
 
-    def __init__(self, app: ASGIApp, people: UserSessions, exempt_prefixes: Sequence[str] = ()) -> None:
+    def __init__(
+        self,
+        app: ASGIApp,
+        people: UserSessions,
+        render_outage: Callable[[Request, Outage], Response],
+        exempt_prefixes: Sequence[str] = (),
+    ) -> None:
         """Wrap `app`. `exempt_prefixes` lists path prefixes under which an application does its own authentication."""
         self._app = app
         self._user_sessions = people
+        self._render_outage = render_outage
         self._exempt_prefixes = tuple(exempt_prefixes)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
@@ -45,8 +56,11 @@ class LoginRequiredMiddleware:
             return
         connection = HTTPConnection(scope)
         connection.state.sessions = self._user_sessions
+        if (outage := outage_to_report(scope)) is not None:
+            await self._report(connection, outage)(scope, receive, send)
+            return
         if self._roles_depend_on_unread_log(connection):
-            await _unavailable(connection, "session.starting")(scope, receive, send)
+            await self._report(connection, _STARTING)(scope, receive, send)
             return
         person = self._authenticate(connection)
         try:
@@ -56,7 +70,7 @@ class LoginRequiredMiddleware:
             text_key = (
                 "follower.too_few_copies" if self._user_sessions.grants.log.copy_shortage else "session.no_primary"
             )
-            await _unavailable(connection, text_key)(scope, receive, send)
+            await self._report(connection, Outage(text_key, reloads=True))(scope, receive, send)
             return
         connection.state.identified_user = person
         if person is not None and person.refusal:
@@ -72,7 +86,7 @@ class LoginRequiredMiddleware:
                 else reject_websocket(WebSocket(scope, receive, send), LOAD_ANEW)
             )
         elif self._session_depends_on_unread_log(connection, person):
-            await _unavailable(connection, "session.starting")(scope, receive, send)
+            await self._report(connection, _STARTING)(scope, receive, send)
         elif person is None:
             await _redirect_to_sign_in(connection)(scope, receive, send)
         else:
@@ -85,6 +99,15 @@ class LoginRequiredMiddleware:
                 response = _redirect_to_sign_in(connection)
                 response.delete_cookie(cookie_name(connection))
                 await response(scope, receive, send)
+
+    def _report(self, connection: HTTPConnection, outage: Outage) -> ASGIApp:
+        """Return the page of an outage. The person is identified only to choose its menu and details."""
+        if connection.scope["type"] == "websocket":
+            return WebSocketClose()  # the page connects again
+        with suppress(OSError, KeysError):  # the outage may be a failure of the disk
+            person = self._authenticate(connection)
+            connection.state.person = None if person is None or person.refusal else person
+        return self._render_outage(Request(connection.scope), outage)
 
     async def _bind_if_needed(self, scope: Scope, person: SignedInUser) -> bool:
         """Bind an account before its first change or privileged page. Return False if refused. Raises NoPrimary."""
@@ -117,13 +140,6 @@ class LoginRequiredMiddleware:
         if name := proxy_user_name(connection):
             return self._user_sessions.user_for_proxy_name(name)
         return self._user_sessions.user_for_cookie(connection.cookies.get(cookie_name(connection), ""))
-
-
-def _unavailable(connection: HTTPConnection, text_key: str) -> ASGIApp:
-    if connection.scope["type"] == "websocket":
-        return WebSocketClose()  # the page connects again
-    text = get_translations(preferred_language(connection))(text_key)
-    return PlainTextResponse(text, 503, {"Retry-After": "2", "Refresh": "2"})
 
 
 def _redirect_to_sign_in(connection: HTTPConnection) -> Response:

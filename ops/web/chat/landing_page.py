@@ -15,10 +15,12 @@ from ops.web.actions.page_action import PageAction
 from ops.web.authentication import SignedInUser
 from ops.web.chat.authentication import ChatUserSessions
 from ops.web.forms import read_form
+from ops.web.new_secrets import NewSecrets
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
 from ops.web.views.downloads import table_download_response
+from ops.web.views.links import url_with_query
 
 PATH: Final = "/mensajes"
 SHOWN_MAX: Final = 50
@@ -36,19 +38,23 @@ def may_use_chat(people: ChatUserSessions, person: SignedInUser) -> bool:
 
 def build_routes(people: ChatUserSessions) -> Sequence[PageRoute]:
     """Return the routes of `/mensajes`."""
+    new_links: NewSecrets[Mapping[Principal, str]] = NewSecrets()
 
     def search_people(query: str) -> Sequence[Principal]:
         return [
             person for person in people.list_participants() if fold_for_search(query) in fold_for_search(person.name)
         ]
 
-    def render_people_page(request: Request, query: str, links: Mapping[Principal, str]) -> Response:
+    def render_people_page(request: Request) -> Response:
+        query = request.query_params.get("q", "")
+        links, is_gone = new_links.take(request)
         matches = search_people(query)
         return render_template(
             request,
             "chat/people.html",
             typed=query,
-            links=links,
+            links=links or {},
+            is_secret_gone=is_gone,
             count=len(matches),
             people=matches[:SHOWN_MAX],
             own=people.principals_for_account(current_user(request)),
@@ -65,7 +71,7 @@ def build_routes(people: ChatUserSessions) -> Sequence[PageRoute]:
     async def show_landing_page(request: Request) -> Response:
         identities = people.principals_for_account(current_user(request))
         if operator_principal(current_user(request)) is not None:
-            return await run_in_threadpool(render_people_page, request, request.query_params.get("q", ""), {})
+            return await run_in_threadpool(render_people_page, request)
         if len(identities) == 1:
             return RedirectResponse(chat_page_path(identities[0].name), 303)
         return render_template(request, "chat/people.html", own=identities, is_operator=False, page_path=chat_page_path)
@@ -79,8 +85,13 @@ def build_routes(people: ChatUserSessions) -> Sequence[PageRoute]:
             person for person in await run_in_threadpool(search_people, query) if selected_name in ("", str(person))
         ]
         if selected_name:
-            links = {person: create_sign_in_link(request, person) for person in selected_people}
-            return await run_in_threadpool(render_people_page, request, query, links)
+            return await run_in_threadpool(
+                new_links.create_and_redirect,
+                request,
+                form,
+                url_with_query(PATH, {"q": query}),
+                lambda: {person: create_sign_in_link(request, person) for person in selected_people},
+            )
         headings = [translate(f"chat.people.{name}") for name in ("name", "role", "link")]
         rows = [
             (person.name, translate(f"chat.roles.{person.kind}"), create_sign_in_link(request, person))

@@ -156,6 +156,7 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
         help_path=manual.PATH,
         own_authentication_path=FEED_PATH,
         public_path=public_timetable.PATH if config.web.public_timetable else None,
+        render_public_error=public_timetable.render_error if config.web.public_timetable else None,
         university=config.web.university,
     )
 

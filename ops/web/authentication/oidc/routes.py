@@ -55,7 +55,7 @@ def build_routes(render_form: Page) -> Sequence[PageRoute]:
             return await step(request, sessions)
         except SignInUnavailable as error:
             sessions.oidc.record_error(error)
-            problem = translate("session.unavailable", reason=sessions.oidc.public_message(error))
+            problem = translate("session.unavailable")
             # After a 503, a load balancer would repeat a used code on another machine, and move all users there.
             status = 403 if isinstance(error, UnverifiableToken) else 502
             return render_form(request, status, request.state.return_url, problem=problem)

@@ -188,20 +188,6 @@ class OidcSessions:
     def job(self) -> JobStatus:
         return self._job.status()
 
-    def public_message(self, error: SignInUnavailable) -> str:
-        """Return an error's message without this machine's paths, which visitors must not see."""
-        settings = self._require_settings()
-        names_by_path = {
-            settings.client_secret_file: "web.oidc.client_secret_file",
-            settings.ca: "web.oidc.ca",
-            self._directory / SESSION_KEY_FILE: "<session key file>",
-        }
-        message = str(error)
-        for path, name in names_by_path.items():
-            if path is not None:
-                message = message.replace(str(path), name)
-        return message
-
     def _read_credentials(self) -> object:
         """Return the settings and files that a connection to the provider and a new session need."""
         settings = self._require_settings()

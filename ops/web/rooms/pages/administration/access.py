@@ -31,6 +31,7 @@ from ops.web.actions.revocations import revoke_grants
 from ops.web.api import tokens
 from ops.web.authentication import SignedInUser, UserSessions
 from ops.web.forms import read_form
+from ops.web.new_secrets import NewSecrets
 from ops.web.rooms.pages.administration.people_list import assigned_roles, bears_person_name, search_people
 from ops.web.rooms.pages.administration.person import (
     NO_ROLE,
@@ -64,6 +65,8 @@ class _NewLink(NamedTuple):
 
 def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[PageRoute]:
     """Return the routes of the page."""
+    new_links: NewSecrets[_NewLink] = NewSecrets()
+    new_tokens: NewSecrets[str] = NewSecrets()
 
     def role_in_words(link: AccessGrant, translate: Translations) -> str:
         if not link.keys:
@@ -129,7 +132,8 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Pag
 
     def show_access_page(request: Request) -> Response:
         if not (name := normalize_nfc(request.query_params.get("persona", ""))):
-            return render_access_page(request)
+            link, is_gone = new_links.take(request)
+            return render_access_page(request, link=link, is_secret_gone=is_gone)
         return render_person_page(request, name)
 
     def render_person_page(request: Request, name: str, status: int = 200, **typed: Any) -> Response:
@@ -205,13 +209,15 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Pag
             errors["nombre"] = translate("access.similar_account", name=name, similar=similar)
             questioned = name
         if not errors:
-            try:
+
+            def create() -> _NewLink:
                 code = people.create_named_link(person, name, _principals_for_role(role, faculty, person, people))
+                return _NewLink(name, absolute_url(request, f"{SIGN_IN}#{code}"), code)
+
+            try:
+                return new_links.create_and_redirect(request, form, PATH, create)
             except KeysError:
                 errors["rol"] = translate("access.no_key")
-            else:  # a redirect would put the code in a URL that servers log
-                url = absolute_url(request, f"{SIGN_IN}#{code}")
-                return render_access_page(request, link=_NewLink(name, url, code))
         typed = {"name": name[:NAME_CHARS_MAX], "role": role, "faculty": faculty, "questioned": questioned}
         return render_access_page(request, 400, "rooms/access.html", errors=errors, **typed)
 
@@ -247,17 +253,22 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Pag
         if str(principals.REQUESTER) in chosen and not is_confirmed and (similar := similar_account(people, name)):
             errors = {"token": translate("access.similar_account", name=name, similar=similar)}
             return show_errors(errors=errors, questioned=name)
-        try:
+
+        def create() -> str:
             token = tokens.create_token(people, name, [grantable[text] for text in chosen], person)
+            PageAction(request, "created an API token", token=name, principals=chosen).record()
+            return token.secret
+
+        try:
+            return new_tokens.create_and_redirect(request, form, TOKENS_PATH, create)
         except tokens.TokenRefused as error:
             return show_errors(errors={"token": translate(error.key, **error.values)})
-        except KeysError as error:
-            raise HTTPException(403, str(error)) from None
-        PageAction(request, "created an API token", token=name, principals=chosen).record()
-        return render_access_page(request, secret=token.secret)  # a redirect would put the token in a URL
+        except KeysError:
+            raise HTTPException(403, translate("tokens.no_key")) from None
 
     def show_tokens(request: Request) -> Response:
-        return render_access_page(request)
+        secret, is_gone = new_tokens.take(request)
+        return render_access_page(request, secret=secret, is_secret_gone=is_gone)
 
     async def handle_post(request: Request) -> Response:
         change = change_access if request.scope["path"] == PATH else create_or_revoke_tokens

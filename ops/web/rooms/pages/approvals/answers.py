@@ -14,7 +14,6 @@ from nodes.rooms.wire.messages import Res
 from ops.config.time_zone import today
 from ops.services.bookings.room_requests import APPROVED_NOT_MOVED, REFUSED, AnswerResult, InvalidAnswer, plan_answer
 from ops.text.instructors import clashes_in_words
-from ops.text.refusals import translate_refusal
 from ops.text.translations import Translations
 from ops.web.actions.answers import ANSWERS_MAX, answer_requests
 from ops.web.actions.page_action import PageAction
@@ -27,6 +26,7 @@ from ops.web.routes import Access, PageRoute
 from ops.web.server import translations_for
 from ops.web.sessions import signed_in_user
 from ops.web.views.links import request_url, url_with_query
+from ops.web.views.localization import is_outage, refusal_detail
 from ops.web.views.own_bookings import summarize_request
 from ops.web.views.paging import select_page
 from ops.web.views.room_choice import suitable_rooms
@@ -134,7 +134,9 @@ def _describe_result(booking: Booking, result: AnswerResult, translate: Translat
     approve, is_expected = result.planned.answer.accept, result.is_as_asked
     text = translate(f"approvals.outcomes.{result.outcome}", room=summarize_request(booking, translate).rooms)
     if result.outcome in (APPROVED_NOT_MOVED, REFUSED) and isinstance(result.reply, Res):
-        text = f"{text} {translate_refusal(result.reply.reason, translate)}"
+        if result.outcome == REFUSED and is_outage(result.reply):
+            text = translate("approvals.outcomes.unavailable")
+        text = f"{text} {refusal_detail(result.reply, translate)}"
     elif booking.rejection is not None and (approve or booking.rejection.cause != DECLINED):
         text = translate(f"approvals.too_late.{booking.rejection.cause}")
         is_expected = False

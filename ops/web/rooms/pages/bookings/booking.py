@@ -11,6 +11,7 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
+from es.name_validation import clean_text
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.messages import UNKNOWN, Res
 from ops.config.time_zone import now, today
@@ -19,7 +20,6 @@ from ops.services.bookings.classes import ClassNames, find_class, list_classes
 from ops.services.bookings.hold import plan_hold
 from ops.services.terms.between_terms import YearSteps
 from ops.services.terms.years import Year, plan_year_opening, rooms_of_new_year
-from ops.text.refusals import translate_refusal
 from ops.web.actions.commands import CommandSender, operator_principal, wait_for_request_number
 from ops.web.actions.page_action import PageAction
 from ops.web.actions.year_steps import send_year_steps
@@ -34,12 +34,14 @@ from ops.web.sessions import current_user, is_requester, signed_in_user
 from ops.web.views.booking_drafts import discard_draft, form_url, read_draft, redirect_to_form
 from ops.web.views.booking_form import FIELDS, REPETITIONS, BookingForm
 from ops.web.views.booking_limits import BookingLimits
+from ops.web.views.booking_refusals import FIRST_ID, values_after_refusal, values_after_reuse
 from ops.web.views.booking_term import FormTerm, FormTermChooser
 from ops.web.views.date_fields import DAY_MINUTES, parse_date_or_none, parse_minutes_or_none
 from ops.web.views.faculty_order import ordered_faculties
 from ops.web.views.links import BOOKING_PATH, day_url, format_time_input, meeting_url, request_url, url_with_query
+from ops.web.views.localization import refusal_detail
 from ops.web.views.room_map import RoomMapBuilder
-from projections.rooms.commands import ACCEPTED, NOT_FREE, Proposal
+from projections.rooms.commands import ACCEPTED, NOT_FREE, UNAVAILABLE, Proposal
 from projections.rooms.domain.catalog import LAB, Catalog
 from projections.rooms.domain.meeting_times import DAYS
 from projections.rooms.domain.term_calendar import TermCalendar
@@ -217,6 +219,7 @@ def build_routes(
             ),
             refusal=refusals.get(params["rechazo"], refusals["other"]) if "rechazo" in params else None,
             sent=earlier_submission(request, values["id"]),
+            first_booking=earlier_submission(request, params[FIRST_ID]) if FIRST_ID in params else None,
         )
 
     async def open_year(request: Request, year: Year) -> dict[str, str] | None:
@@ -224,7 +227,7 @@ def build_routes(
         plans = plan_year_opening(history, config, signed_in_user(request).actor, year)
         failure = await send_year_steps(request, sender, "opened a year", [YearSteps(year.name, plans)])
         if failure is not None and failure.refusal is not None:
-            cause = translate_refusal(failure.refusal.reason, translations_for(request))
+            cause = refusal_detail(failure.refusal, translations_for(request))
             return {"rechazo": "YEAR_NOT_OPENED", "detalle": cause}
         return None if year.name in open_years(history) else {"rechazo": "YEAR_UNANSWERED"}
 
@@ -259,11 +262,14 @@ def build_routes(
         limits = limits_for(request, term)
         booking = BookingForm(values, faculty_id, availability, limits, translate, classes, form_term.last_day)
         # A repeated submission finds the room taken by its own booking. The servers answer it like the first.
-        is_retry = bool(booking.rooms) and earlier_submission(request, values["id"]) is not None
+        earlier = earlier_submission(request, values["id"])
+        is_retry = bool(booking.rooms) and earlier is not None
         if booking.errors.keys() - (_SHOWN_WITH_ROOMS if is_retry else set()):
             # On a phone, the rooms and their problem are below the other fields.
             fragment = "#rooms" if booking.errors.keys() <= _SHOWN_WITH_ROOMS else ""
             return redirect_to_form(request, BOOKING_PATH, values | {"revisar": "1"}, fragment)
+        if earlier is not None and _changes_unchecked_values(earlier, values, booking):
+            return redirect_to_form(request, BOOKING_PATH, values | values_after_reuse(values["id"]))
         if form_term.missing_year and (refusal := await open_year(request, form_term.missing_year)):
             return redirect_to_form(request, BOOKING_PATH, values | refusal)
         action = PageAction(request, "asked for rooms", faculty=faculty_id, transaction=values["id"])
@@ -275,10 +281,12 @@ def build_routes(
         if response is None or (isinstance(response, Res) and response.status == UNKNOWN):
             return redirect_to_form(request, WAITING, values)
         if isinstance(response, Res) and response.status != ACCEPTED:
-            refusal = {"rechazo": response.code or "other", "detalle": translate_refusal(response.reason, translate)}
-            if response.code == NOT_FREE:
-                refusal = {"rechazo": "NOT_ALL_FREE" if len(booking.rooms) > 1 else "JUST_TAKEN"}
-            return redirect_to_form(request, BOOKING_PATH, values | {"id": str(uuid4())} | refusal)
+            refusal = values_after_refusal(values["id"], response, translate)
+            if earlier is not None and response.status != UNAVAILABLE:  # for example, it was cancelled since
+                refusal = values_after_reuse(values["id"])
+            elif response.code == NOT_FREE:
+                refusal |= {"rechazo": "NOT_ALL_FREE" if len(booking.rooms) > 1 else "JUST_TAKEN", "detalle": ""}
+            return redirect_to_form(request, BOOKING_PATH, values | refusal)
         number = await wait_for_request_number(follower, faculty_id, values["id"], held=isinstance(response, Proposal))
         if number is None:
             return redirect_to_form(request, WAITING, values)
@@ -308,6 +316,16 @@ def _read_form_values(fields: FormData | QueryParams, draft: Mapping[str, str]) 
     for name in ("omitir", "ocupadas"):
         values[name] = str(fields.get(name, ""))[:_LIST_CHARS_MAX]
     return values | {"aulas": "\t".join(map(str, fields.getlist("aulas")))[:_LIST_CHARS_MAX]}
+
+
+def _changes_unchecked_values(earlier: Booking, values: Mapping[str, str], form: BookingForm) -> bool:
+    """Return whether a form differs from its first submission in a value that the servers ignore in a retry."""
+    details = dict(earlier.at(0).requirements.details)
+    # Back may leave the private fields empty, because they are not in the address.
+    typed = {"contact": clean_text(values["contacto"]), "note": clean_text(values["nota"])}
+    has_other_details = any(text and text != clean_text(details.get(name, "")) for name, text in typed.items())
+    has_other_rooms = {room.id for room in form.rooms} != set(earlier.at(0).proposed_room_ids)
+    return has_other_details or has_other_rooms or values["facultad"] != str(earlier.faculty_id)
 
 
 def _possible_faculties(values: Mapping[str, str], faculty_ids: Sequence[int], catalog: Catalog) -> Sequence[int]:

@@ -35,6 +35,7 @@ from ops.web.rooms.pages.bookings import requests
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user, signed_in_user
+from ops.web.views.booking_refusals import FIRST_ID, values_after_refusal
 from ops.web.views.faculty_order import ordered_faculties
 from ops.web.views.room_choice import suitable_rooms
 from ops.web.views.room_map import RoomMap, RoomMapBuilder, free_rooms_headline
@@ -89,7 +90,7 @@ def build_routes(
         try:
             _booked_times(values, time_input, calendar)
         except InvalidDates as error:
-            return time_input._replace(problem=translate_refusal(str(error), translate))
+            return time_input._replace(problem=translate_refusal(str(error), translate) or translate("ask.wrong_days"))
         return time_input
 
     def read_details(request: Request, values: Mapping[str, str]) -> NamedTexts:
@@ -170,6 +171,7 @@ def build_routes(
             refusal=refusals.get(params.get("rechazo", ""), refusals["other"]) if "rechazo" in params else None,
             labels=_room_labels(room_map),
             sent=next(iter(follower.history.bookings_with_id(values["id"])), None),
+            first_booking=next(iter(history.bookings_with_id(params[FIRST_ID])), None) if FIRST_ID in params else None,
         )
 
     async def submit_request(request: Request) -> Response:
@@ -184,10 +186,7 @@ def build_routes(
         if response is None or response.status == UNKNOWN:
             return _redirect(WAITING, values)
         if response.status not in (ACCEPTED, DENIED, CANCELED):
-            translate = translations_for(request)
-            code = response.code if response.code in translate.table("ask.refused") else "other"
-            refusal = {"rechazo": code, "detalle": translate_refusal(response.reason, translate)}
-            return _redirect(PATH, values | {"id": str(uuid4())} | refusal)
+            return _redirect(PATH, values | values_after_refusal(values["id"], response, translations_for(request)))
         number = await wait_for_request_number(follower, faculty_id, values["id"])
         if number is None:
             return _redirect(WAITING, values)
@@ -204,11 +203,7 @@ def build_routes(
         action = PageAction(request, "had rooms held", faculty=faculty_id, transaction=values["id"])
         answer = await action.hold_or_answer(command_sender, reserve)
         if isinstance(answer, Res) and answer.status not in (ACCEPTED, DENIED, CANCELED):
-            refusal = {
-                "rechazo": answer.code or "",
-                "detalle": translate_refusal(answer.reason, translations_for(request)),
-            }
-            return _redirect(PATH, values | {"id": str(uuid4())} | refusal)
+            return _redirect(PATH, values | values_after_refusal(values["id"], answer, translations_for(request)))
         number = (
             None if answer is None else await wait_for_request_number(follower, faculty_id, values["id"], held=True)
         )

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from functools import partial
 from uuid import uuid4
 
+from starlette.datastructures import FormData
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
@@ -33,7 +34,7 @@ from ops.text.taken_dates import taken_dates_in_words
 from ops.text.translations import Translations
 from ops.web.actions.commands import CommandSender, wait_for_request_number
 from ops.web.actions.page_action import PageAction
-from ops.web.forms import read_form
+from ops.web.forms import read_form, submission_id
 from ops.web.live.log_follower import LogFollower
 from ops.web.routes import Access, PageRoute
 from ops.web.server import get_site_context, render_template, translations_for
@@ -67,10 +68,10 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
         if values["oferta"] == SMALLER_ROOM and person.operator is None:
             raise HTTPException(403)
         url = request_url(denied.number)
-        transaction_id = values["id"]
         workers = get_site_context(request).page_workers  # finding an offer again repeats the search for other times
-        if not (is_posted and transaction_id):
+        if not (isinstance(form, FormData) and values["id"]):
             return await workers.render_in_worker(partial(_render_preview, request, history, denied, values["oferta"]))
+        transaction_id = submission_id(form)
         plan = await workers.call(
             partial(plan_offer, history, person.actor, denied, values["oferta"], values["aula"], transaction_id)
         )

@@ -22,7 +22,7 @@ from ops.text.translations import Translations
 from ops.web.actions.commands import CommandSender, parse_displayed_seq, principal_for_release
 from ops.web.actions.page_action import PageAction
 from ops.web.actions.uploads import Uploads
-from ops.web.forms import read_form
+from ops.web.forms import read_form, submission_id
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.bookings.requests import PATH
 from ops.web.routes import Access, PageRoute
@@ -31,7 +31,7 @@ from ops.web.sessions import signed_in_user
 from ops.web.views.default_scope import WHOLE_TERM_FIELD, days_from_form, scope_from_form, scope_template_context
 from ops.web.views.localization import redirect_with_refusal
 from ops.web.views.selected_meeting import require_booking_from_url
-from projections.rooms.commands import RELEASED
+from projections.rooms.commands import RELEASED, UNAVAILABLE
 from projections.rooms.domain.effects import BookingState, effect_between
 from projections.rooms.domain.ended_meetings import with_altered_past
 from projections.rooms.domain.periods import ALWAYS
@@ -92,12 +92,10 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
         action = PageAction(request, "released rooms", transaction=booking.transaction_id, reason=reason)
         # The servers refuse a room that the request has left since.
         rooms = tuple(sorted(selected_rooms)) if selected_rooms != set(room_ids) else ()
-        attempt = Attempt(
-            reason=reason, id=str(form.get("id") or uuid4()), read_seq=parse_displayed_seq(form, follower)
-        )
+        attempt = Attempt(reason=reason, id=submission_id(form), read_seq=parse_displayed_seq(form, follower))
         release = BookingRelease(days=days_from_form(form), rooms=rooms)
         plan = plan_release(lambda: follower.history, person.actor, booking.key, release, attempt)
-        retry_url = f"{url}&id={quote(attempt.id)}&visto={attempt.read_seq}"
+        retry_url = f"{url}&id={quote(str(form.get('id', '')))}&visto={attempt.read_seq}"
         answer = await action.send(sender, command_to_request(plan.command), plan.role)
         if isinstance(answer, TermChangeReply) or (isinstance(answer, Res) and answer.code == RELEASED):
             return RedirectResponse(f"{PATH}/{booking.number}", 303)
@@ -110,8 +108,12 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
         accept = (await read_form(request)).get("respuesta") == "si"
         action = PageAction(request, "answered a proposal", transaction=booking.transaction_id, accept=accept)
         plan = plan_hold_answer(action.person.actor, *booking.key, accept=accept)
-        await action.hold_or_answer(sender, plan.command)
-        return RedirectResponse(f"{PATH}/{booking.number}", 303)
+        reply = await action.hold_or_answer(sender, plan.command)
+        assert reply is None or isinstance(reply, Res), "an answer ends a proposal"
+        url = f"{PATH}/{booking.number}"
+        if reply is None or reply.status == UNAVAILABLE:
+            return redirect_with_refusal(url, reply, translations_for(request))
+        return RedirectResponse(url, 303)
 
     path = PATH + "/{number:int}/liberar"
     return [

@@ -21,7 +21,7 @@ from ops.services.bookings.release import BookingRelease, plan_release
 from ops.services.server_requests import command_to_request
 from ops.web.actions.commands import CommandSender, parse_displayed_seq
 from ops.web.actions.page_action import PageAction
-from ops.web.forms import read_form
+from ops.web.forms import read_form, submission_id
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.bookings.requests import PATH
 from ops.web.routes import Access, PageRoute
@@ -114,9 +114,7 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
         translate = translations_for(request)
         url = request_url(booking.number)
         reason = clean_text(str(form.get("motivo", ""))) or translate("my_requests.cancel_reason")
-        attempt = Attempt(
-            reason=reason, id=str(form.get("id") or uuid4()), read_seq=parse_displayed_seq(form, follower)
-        )
+        attempt = Attempt(reason=reason, id=submission_id(form), read_seq=parse_displayed_seq(form, follower))
         meetings = {_meeting_key(meeting): meeting for meeting in _future_meetings(booking)}
         key = str(form.get("sesion", ""))
         actor = signed_in_user(request).actor

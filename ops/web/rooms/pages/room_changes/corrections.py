@@ -42,7 +42,7 @@ from ops.web.actions.commands import (
 from ops.web.actions.page_action import PageAction
 from ops.web.actions.unconfirmed_corrections import PATH, CorrectionOrigin, CorrectionPreviews
 from ops.web.actions.uploads import Uploads
-from ops.web.forms import read_form
+from ops.web.forms import read_form, submission_id
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.room_changes.closure_steps import ClosureStepPages
 from ops.web.rooms.pages.room_changes.correction_choices import room_choices
@@ -231,16 +231,14 @@ def build_routes(
 
         # A preview gets its own id, because a form that is submitted again after Back describes another correction.
         is_preview = is_swap or form.get("vista")
-        form_id = None if is_preview else form.get("id")
+        transaction_id = str(uuid4()) if is_preview else submission_id(form)
         try:
             correction = _parse_correction(form, room_map.term, rooms, translate)
             if steps := plan_steps(request, correction, reason):
                 origin = CorrectionOrigin(action_name, _rooms_title(room_map, rooms, translate), url)
                 result = await step_pages.preview(origin, steps)
                 return redirect_with_refusal(url, result, translate) if isinstance(result, Res) else result
-            planned = plan(
-                replace(correction, seq=seq), Attempt(reason=reason, id=str(form_id or uuid4()), read_seq=seq)
-            )
+            planned = plan(replace(correction, seq=seq), Attempt(reason=reason, id=transaction_id, read_seq=seq))
         except InvalidInput as error:
             # The form finds the problem again and names it, unless the room has got an occupant since.
             is_unused = isinstance(error, InvalidCorrection) and error.code in ("unused", "unused_from_today")
@@ -257,7 +255,7 @@ def build_routes(
             }
             return RedirectResponse(f"{url}&{urlencode(refusal)}", 303)
         if not is_preview:
-            return await apply_correction(request, command, action_name, rooms, url, seq)
+            return await apply_correction(request, command, action_name, rooms, url, seq, str(form.get("id", "")))
         kind, other_room = (SWAP, command.changes[0].to) if is_swap else (action_name, form.get("elegida"))
         subject = translate("reason.both", some=rooms[0], others=other_room) if kind == SWAP else None
         origin = CorrectionOrigin(kind, subject or _rooms_title(room_map, rooms, translate), url)
@@ -270,16 +268,20 @@ def build_routes(
         return redirect_with_refusal(url, result, translate) if isinstance(result, Res) else result
 
     async def apply_correction(
-        request: Request, command: CorrectPlacements, action_name: str, rooms: Sequence[str], url: str, seq: int
+        request: Request,
+        command: CorrectPlacements,
+        action_name: str,
+        rooms: Sequence[str],
+        url: str,
+        seq: int,
+        form_id: str,
     ) -> Response:
         action = PageAction(
             request, f"corrected a term: {action_name}", term=command.term, rooms=rooms, reason=command.reason
         )
         answer = await action.send(sender, correction_request(command), principal(command.actor))
         if answer is None:
-            return redirect_with_refusal(
-                f"{url}&{urlencode({'id': command.transaction_id})}", None, translations_for(request)
-            )
+            return redirect_with_refusal(f"{url}&{urlencode({'id': form_id})}", None, translations_for(request))
         if isinstance(answer, Res):
             conflict = previews.redirect_if_changed_since(url, command, seq) if answer.code == OVERTAKEN else None
             return conflict or redirect_with_refusal(url, answer, translations_for(request))

@@ -33,8 +33,9 @@ from ops.web.authentication import UserSessions
 from ops.web.conditional_requests import matches_etag, revalidation_headers
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
+from ops.web.new_secrets import NewSecrets
 from ops.web.routes import Access, PageRoute
-from ops.web.server import get_site_context, render_page_in_worker, render_template, translations_for
+from ops.web.server import get_site_context, render_template, translations_for
 from ops.web.sessions import LOCAL_ONLY, current_user, signed_in_user
 from ops.web.views.downloads import attachment_response
 from ops.web.views.feed_cache import MEDIA_TYPE, FeedCache, preload_calendar_library
@@ -76,6 +77,7 @@ def refusal_until_log_is_read(follower: LogFollower) -> Response | None:
 def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, university: str = "") -> Sequence[PageRoute]:
     """Return the routes of the calendar page, the download and the feeds."""
     history = follower.history
+    new_feeds: NewSecrets[str] = NewSecrets()
     feed_cache = FeedCache(follower.history, university)
 
     def read_selection(request: Request) -> _Selection:
@@ -110,9 +112,11 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, university:
             **defaults | values,
         )
 
-    @render_page_in_worker
-    def show_calendar_page(request: Request) -> Response:
-        return render_page(request, read_selection(request))
+    async def show_calendar_page(request: Request) -> Response:
+        feed_url, is_gone = new_feeds.take(request)  # here, because a worker's changes to memory are lost
+        return await get_site_context(request).page_workers.render_in_worker(
+            lambda: render_page(request, read_selection(request), feed_url=feed_url, is_secret_gone=is_gone)
+        )
 
     async def download_calendar(request: Request) -> Response:
         preload_calendar_library()
@@ -144,18 +148,20 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, university:
         form = await read_form(request)
         selection = read_selection(request)
         sessions: UserSessions = request.state.sessions
+        url = f"{PATH}?{urlencode(selection.query)}"
         if "revoca" in form:
             feeds = [feed for feed in sessions.grants.list_valid_grants(FEED) if feed.id == form["revoca"]]
             is_shared = await asyncio.to_thread(revoke_grants, sessions, person, feeds)
-            url = f"{PATH}?{urlencode(selection.query)}"
             return RedirectResponse(url if is_shared else f"{url}&{LOCAL_ONLY}", 303)
-        if selection.feed_subject is None:
+        if (subject := selection.feed_subject) is None:
             raise HTTPException(400)
-        create = partial(sessions.grants.create_feed, *selection.feed_subject, person.audit_name, person.attribution)
-        created, path, _ = await asyncio.to_thread(create)
-        PageAction(request, "created a calendar feed", feed=created.id, **selection.names).record()
-        # No redirect: it would put the code in a URL that proxies log.
-        return render_page(request, selection, feed_url=f"{request.url.scheme}://{request.url.netloc}{path}")
+
+        def create() -> str:
+            created, path, _ = sessions.grants.create_feed(*subject, person.audit_name, person.attribution)
+            PageAction(request, "created a calendar feed", feed=created.id, **selection.names).record()
+            return f"{request.url.scheme}://{request.url.netloc}{path}"
+
+        return await asyncio.to_thread(new_feeds.create_and_redirect, request, form, url, create)
 
     async def serve_feed(request: Request) -> Response:
         if (refusal := refusal_until_log_is_read(follower)) is not None:

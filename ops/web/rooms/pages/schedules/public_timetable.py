@@ -9,7 +9,7 @@ from collections.abc import Callable, Hashable, Sequence
 from functools import partial
 from mimetypes import guess_type
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
@@ -81,27 +81,21 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
                     return page
                 # An earlier request in the queue may render it in the meantime.
                 render = partial(pages.get, key, render, lambda response: len(response.body))
-            return await render_or_refuse(request, render)
+            return await throttle.run(render)
 
         return PageRoute(path, serve_page, Access.PUBLIC)
 
     async def serve_calendar(request: Request) -> Response:
         render = partial(render_calendar_file, request, follower.history, map_builder, VISITORS, parts)
-        return refusal_until_log_is_read(follower) or await render_or_refuse(request, render)
+        return refusal_until_log_is_read(follower) or await throttle.run(render)
 
     async def serve_guide(request: Request) -> Response:
-        return await render_or_refuse(request, partial(manual.render_student_guide, request, VISITORS))
-
-    async def render_or_refuse(request: Request, render: Callable[[], Response]) -> Response:
-        try:
-            return await throttle.run(render)
-        except HTTPException as error:
-            return _error_page(request, error)
+        return await throttle.run(partial(manual.render_student_guide, request, VISITORS))
 
     async def serve_static_or_404(request: Request) -> Response:
         folder, _, name = request.path_params["rest"].partition("/")
         if folder != "static" or name not in files:
-            return _error_page(request, HTTPException(404))
+            raise HTTPException(404)
         return files[name]
 
     return [
@@ -121,8 +115,8 @@ def _read_static_file(path: Path) -> Response:
     return Response(path.read_bytes(), headers={"Cache-Control": "max-age=300"}, media_type=guess_type(path)[0])
 
 
-def _error_page(request: Request, error: HTTPException) -> Response:
-    return server.render_error_page(request, error, "rooms/public_error.html", audience=VISITORS)
+def render_error(request: Request, **values: Any) -> Response:
+    return server.render_template(request, "rooms/public_error.html", audience=VISITORS, **values)
 
 
 class RenderThrottle:

@@ -347,7 +347,9 @@ class ImportView:
         return [translate("wishes.silent")]
 
     def _describe_refused_moves(self, reason: str) -> str:
-        return self._translate("plan.not_moved", reason=translate_refusal(reason, self._translate) or reason)
+        translate = self._translate
+        cause = translate_refusal(reason, translate) or translate.for_operators(reason)
+        return translate("plan.not_moved", reason=cause or translate("plan.refused_by_servers"))
 
     def _describe_mismatches(self) -> Iterator[str]:
         """Describe each result that differs from the preview that the user confirmed, and why."""

@@ -1,5 +1,6 @@
 """/pedir/lista: upload a file of requests or sections, preview the allocations, submit them and see the results."""
 
+import logging
 import threading
 from calendar import SATURDAY
 from collections.abc import Sequence
@@ -530,6 +531,7 @@ def _send_import_job(job: ImportJob, submission: BulkSubmission, store: FileStor
         job.error = str(error)
         job.error_code = error.code
     except (EsError, OSError, OperationError) as error:
+        logging.getLogger(__name__).warning("could not finish an import: %s", error)
         job.error = str(error)
     finally:
         if job.stored_key and job.submission is not None and job.submission.import_id:

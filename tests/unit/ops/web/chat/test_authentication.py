@@ -84,10 +84,11 @@ def scope_of(path: str, user: str | None, cookies: str, **extra: Any) -> dict[st
         "content-type": "application/x-www-form-urlencoded",
         **({} if user is None else {"x-remote-user": user}),
     }
+    path, _, query = path.partition("?")
     return {
         "path": unquote(path),
         "raw_path": path.encode(),
-        "query_string": b"",
+        "query_string": query.encode(),
         "root_path": "",
         "server": ("web.sock", None),
         "client": None,
@@ -130,7 +131,9 @@ def test_configuration_maps_a_proxy_user_to_a_chat_user(site: Site) -> None:
 
 def test_an_operators_link_works_once_and_opens_a_session_of_30_days(site: Site) -> None:
     assert ask(site, "/mensajes", "luis@example.edu", persona="user:ana").status == 403
-    link_page = ask(site, "/mensajes", "ana@example.edu", persona="user:ana").text
+    address = ask(site, "/mensajes", "ana@example.edu", persona="user:ana").headers["location"]
+    link_page = ask(site, address, "ana@example.edu").text
+    assert "command code" not in ask(site, address, "ana@example.edu").text
     path, code = link_page.split('command code">http://rooms.example.edu')[1].split("<")[0].split("#")
     response = ask(site, path, code=code)
     [cookie] = SimpleCookie(response.headers["set-cookie"]).values()
