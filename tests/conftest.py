@@ -57,10 +57,15 @@ gc.set_threshold(20_000)
 
 
 @pytest.fixture(autouse=True)
-def forget_logged_zone() -> None:
-    """Keep the zone of one test's log from overriding the zone that the next test sets."""
+def reset_time_zone() -> None:
+    """Keep the zone of one test's log from overriding the zone that the next test sets.
+
+    Calendars and years need a zone, so it is UTC unless a fixture has set another.
+    """
     if module := sys.modules.get("ops.config.time_zone"):
         module.set_logged_zone(None)
+        if module.initial_zone() is None:
+            module.set_display_zone("UTC")
 
 
 @pytest.fixture(scope="module", autouse=True)

@@ -21,6 +21,10 @@ def wall_clock_us() -> int:
 
 
 @lru_cache(maxsize=1)  # all requests of a batch have the same time
+def machine_uses_utc() -> bool:
+    return set(time.tzname) == {"UTC"}
+
+
 def _time_in_zone(zone: tzinfo | None, now_us: int) -> datetime:
     return datetime.fromtimestamp(now_us / 1_000_000, UTC).astimezone(zone)
 

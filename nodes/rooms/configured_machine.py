@@ -4,7 +4,7 @@ from functools import partial
 from zoneinfo import ZoneInfo
 
 from nodes.config.cluster import ClusterConfig, ConfigError
-from nodes.config.today import current_time
+from nodes.config.today import current_time, machine_uses_utc
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
 lazy from projections.rooms.domain.moment import date_of
@@ -24,6 +24,7 @@ def create_machine(config: ClusterConfig, catalog: Catalog) -> RoomsMachine:
         today=partial(date_of, local_time),
         local_time=local_time,
         time_in_zone=current_time,
+        is_zone_unknown=zone is None and machine_uses_utc(),
     )
 
 

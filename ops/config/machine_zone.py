@@ -1,9 +1,10 @@
 """The time zone of this machine, which a new cluster adopts."""
 
 import os
-import time
 from typing import Final
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
+
+from nodes.config.today import machine_uses_utc
 
 _LOCALTIME_PATH: Final = "/etc/localtime"
 
@@ -18,7 +19,3 @@ def machine_zone() -> str | None:
 
 def machine_zone_name() -> str:
     return os.environ.get("TZ", "").removeprefix(":") or os.path.realpath(_LOCALTIME_PATH).partition("/zoneinfo/")[2]
-
-
-def machine_uses_utc() -> bool:
-    return set(time.tzname) == {"UTC"}

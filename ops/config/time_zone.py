@@ -7,8 +7,8 @@ import time
 from datetime import UTC, date, datetime, timedelta
 from zoneinfo import ZoneInfo
 
-from nodes.config.today import current_time
-from ops.config.machine_zone import machine_uses_utc, machine_zone_name
+from nodes.config.today import current_time, machine_uses_utc
+from ops.config.machine_zone import machine_zone_name
 from projections.rooms.domain.moment import Moment
 
 _configured: ZoneInfo | None = None

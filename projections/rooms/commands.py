@@ -43,6 +43,9 @@ FORBIDDEN: Final = "FORBIDDEN"
 RULE_VIOLATION: Final = "RULE_VIOLATION"
 """A term's rule forbids the command. The reason is a `DetailedReason` for a `term_rules.RuleViolation`."""
 
+NO_TIME_ZONE: Final = "NO_TIME_ZONE"
+"""The command would give a term dates, and nobody has chosen the cluster's time zone."""
+
 BUSY: Final = "BUSY"
 """A limit has been reached temporarily. Retry later."""
 
@@ -415,6 +418,7 @@ class SetTermDates(NamedTuple):
     """Set or change the dates of a term, opening it if necessary. Dates are YYYY-MM-DD; None keeps a date.
 
     `pauses` holds the first day, last day and name of each break to add, and `drops` the first day of each to remove.
+    A `zone` becomes the cluster's time zone in the same decision.
     """
 
     transaction_id: str
@@ -425,6 +429,7 @@ class SetTermDates(NamedTuple):
     pauses: tuple[tuple[str, str, str], ...] = ()
     drops: tuple[str, ...] = ()
     attribution: Attribution | None = None
+    zone: str | None = None
 
 
 class SetTermRules(NamedTuple):

@@ -40,6 +40,7 @@ from projections.rooms.decisions.directory_changes import decide_directory_chang
 from projections.rooms.decisions.reserve import DecisionSettings
 from projections.rooms.decisions.results import expiry_event
 from projections.rooms.decisions.rule_enforcement import decide_under_rules, find_term_with_rules
+from projections.rooms.decisions.time_zone import refuse_dates_without_zone, with_chosen_zone
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import TimeZoneChosen
 from projections.rooms.directory.format_levels import MOMENTS_LEVEL
@@ -64,7 +65,7 @@ class RoomsMachine:
     Terms opened by a request use `catalog`. `terms` lists the terms that requests may name; None allows any.
     `calendars` holds the dates that terms get when they are opened. `today` converts a log time to the date in the
     cluster's time zone, and `local_time` to the time that events record; by default, that is UTC. Once the log has a
-    time zone, `time_in_zone` replaces both.
+    time zone, `time_in_zone` replaces both. Until then, `is_zone_unknown` makes the primary refuse terms' dates.
     """
 
     name = NAME
@@ -82,10 +83,19 @@ class RoomsMachine:
         today: Callable[[int], date] | None = None,
         local_time: Callable[[int], datetime] | None = None,
         time_in_zone: Callable[[tzinfo, int], datetime] = log_time_in,
+        is_zone_unknown: bool = False,
     ) -> None:
         assert hold_ms > 0, "hold_ms must be positive"
         self.settings = DecisionSettings(
-            catalog, hold_ms, POLICIES[policy], bounds, terms, calendars=calendars, today=today, local_time=local_time
+            catalog,
+            hold_ms,
+            POLICIES[policy],
+            bounds,
+            terms,
+            calendars=calendars,
+            today=today,
+            local_time=local_time,
+            is_zone_unknown=is_zone_unknown,
         )
         self._time_in_zone = time_in_zone
         self.inventory = WriteModel()
@@ -99,7 +109,9 @@ class RoomsMachine:
             local_time = partial(self._time_in_zone, ZoneInfo(zone))
             configured = self._settings_by_zone[None]
             today = partial(date_of, local_time)
-            self._settings_by_zone[zone] = replace(configured, today=today, local_time=local_time)
+            self._settings_by_zone[zone] = replace(
+                configured, today=today, local_time=local_time, is_zone_unknown=False
+            )
         return self._settings_by_zone[zone]
 
     @settings.setter
@@ -154,6 +166,10 @@ class RoomsMachine:
         return Accepted(stamped_events, decision.answer, decision.reports)
 
     def _decide(self, command: Any, now_us: int) -> Decision:
+        decision = self._dispatch(command, now_us)
+        return refuse_dates_without_zone(command, decision) if self.settings.is_zone_unknown else decision
+
+    def _dispatch(self, command: Any, now_us: int) -> Decision:
         match command:
             case Reserve():
                 return reserve.decide_reserve(self.inventory, self.settings, command, now_us)
@@ -173,7 +189,9 @@ class RoomsMachine:
             case Correct() | CorrectPlacements():
                 return corrections.decide_correction(self.inventory, self.settings, command, now_us)
             case SetTermDates():
-                return term_dates.set_term_dates(self.inventory, self.settings, command)
+                decision = term_dates.set_term_dates(self.inventory, self.settings, command)
+                previous = zone_name_of(self._local_time_at(now_us))
+                return with_chosen_zone(self.inventory.directory, command, decision, previous)
             case SetTermRules():
                 return term_rules.set_term_rules(self.inventory, self.settings, command, self.moment_at(now_us).day)
             case ChangeDirectory():

@@ -8,6 +8,7 @@ has the current time. The servers can be started afterwards.
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import ExitStack
+from dataclasses import replace
 from itertools import islice
 from pathlib import Path
 from typing import Final
@@ -79,7 +80,8 @@ def write_logs(
                 raise click.UsageError(f"the log in {server.data} is not empty")
         names = tuple(server.name for server in config.servers)
         started = kernel.EpochStarted(config.preferred, names, "start", silence_ms=0, promote_ms=0)
-        batches = _History(create_configured_machine(config), first_us).batches(started, transactions, request, before)
+        rooms = create_configured_machine(replace(config, time_zone=config.time_zone or "UTC"))  # dates need a zone
+        batches = _History(rooms, first_us).batches(started, transactions, request, before)
         while portion := tuple(islice(batches, WRITTEN_BATCHES)):
             for log in logs:
                 log.write(LogWrite(portion, commit_seq=portion[-1].last_seq))

@@ -184,6 +184,7 @@ def _generate_lists(directory: Path, sections: int) -> tuple[Path, Path]:
 
 def _import_term(checkout: Checkout, directory: Path, rooms: Path, courses: Path, *options: str) -> None:
     checkout.aulario("term", "open", TERM, "--rooms", rooms, "--yes", "--dir", directory)
+    checkout.aulario("term", "zone", "UTC", "--dir", directory)
     checkout.aulario("term", "dates", TERM, *TERM_DATES, "--dir", directory)
     checkout.aulario("term", "use", TERM, "--dir", directory)
     checkout.aulario("import", courses, "--term", TERM, "--faculty", "1", *options, "--yes", "--dir", directory)

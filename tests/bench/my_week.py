@@ -32,7 +32,7 @@ SAMPLES: Final = 40
 @click.option("--sections", default=30_000, type=click.IntRange(150, 30_000), show_default=True)
 @click.option("--lecturers", default=3_000, type=click.IntRange(SAMPLES + 1), show_default=True)
 def measure(sections: int, lecturers: int) -> None:
-    settings = {"AULARIO_NOW": f"{MONDAY} 09:00", "AULARIO_TERM": TERM}
+    settings = {"AULARIO_NOW": f"{MONDAY} 09:00", "AULARIO_TERM": TERM, "AULARIO_TIME_ZONE": "UTC"}
     os.environ |= settings
     with TemporaryDirectory(prefix="aulario-bench-") as root:
         directory = Path(root) / "cluster"

@@ -35,7 +35,7 @@ TERM_WEEKS: Final = {"Fall": (0, 16), "Spring": (20, 36)}
 BOOKINGS_A_YEAR: Final = 300
 TODAY: Final = FIRST_MONDAY + (YEARS - 1) * YEAR_LENGTH + timedelta(weeks=7, days=2)
 CURRENT_TERM: Final = f"Fall {YEARS}"
-ENVIRONMENT: Final = {"AULARIO_NOW": f"{TODAY} 09:00", "AULARIO_TERM": CURRENT_TERM}
+ENVIRONMENT: Final = {"AULARIO_NOW": f"{TODAY} 09:00", "AULARIO_TERM": CURRENT_TERM, "AULARIO_TIME_ZONE": "UTC"}
 TERM: Final = "term"
 YEAR: Final = "year"
 

@@ -39,7 +39,7 @@ from tests.unit.rooms.driver import Driver, fold
 TERM, FIRST_DAY, LAST_DAY, OPENING_TIME = "T", date(2035, 9, 3), date(2035, 10, 12), "2035-08-20 09:00"
 SEATS = {"Small": 30, "Medium": 50, "Large": 90, "Lab": 40}
 ROOM_LIST = "Room,Seats,Type,Equipment\nSmall,30,room,\nMedium,50,room,pc\nLarge,90,room,\nLab,40,lab,pc\n"
-SETTINGS = {"TZ": "UTC", "AULARIO_TERM": TERM}
+SETTINGS = {"TZ": "UTC", "AULARIO_TIME_ZONE": "UTC", "AULARIO_TERM": TERM}
 OPEN_TERM = "term", "open", TERM, "--rooms", "rooms.csv", "--yes"
 SETUP = OPEN_TERM, ("term", "dates", TERM, str(FIRST_DAY), str(LAST_DAY))
 ID_SOURCE = Random()
@@ -163,7 +163,7 @@ def opened_campus(*, room_list=ROOM_LIST, setup=SETUP):
         Path("rooms.csv").write_text(room_list)
         # Without keys and logs, commands have no files to read, and start no child to look for a time zone.
         config = single_host_config(Path("cluster").absolute(), cluster_id="campus", faculties=2)
-        config = replace(config, term=TERM, security="none")
+        config = replace(config, term=TERM, security="none", time_zone="UTC")
         Path("cluster").mkdir()
         Path("cluster/aulario.toml").touch()
         replacements["ops.config.cluster_options.config_in_force"] = lambda _directory: config

@@ -17,6 +17,7 @@ from ops.lab.scratch_directory import find_free_base_port
 from tests.fork_server import command_prefix
 from tests.process.running_cluster import WITHIN_S, environ, wait_for, without_events
 from tests.pseudo_terminal import pseudo_terminal
+from tests.time_zones import NO_ZONE
 
 HOME: Final = "/srv/aulario"
 """The working directory that the manual assumes."""
@@ -68,7 +69,7 @@ class Reader:
             f'exec {shlex.join(command_prefix())} "$@"\n'
         )
         (programs / "aulario").chmod(0o755)
-        self.environ = environ() | {"PATH": f"{programs}:{os.environ['PATH']}"}
+        self.environ = environ(NO_ZONE) | {"PATH": f"{programs}:{os.environ['PATH']}"}
         self.environ["AULARIO_TIMING_PROFILE"] = "slow"  # a false failover would change the output
         self.environ["SUDO_USER"] = "registrar"  # the log names the account that runs a command
 

@@ -27,6 +27,7 @@ from ops.config.directory import config_in_force
 from ops.lab.drills.faults import is_process_alive
 from ops.lab.scratch_directory import find_free_base_port
 from tests.fork_server import command_prefix
+from tests.time_zones import with_test_zone
 from tests.unit.ops.command import REPOSITORY
 from tests.unit.ops.command import aulario as aulario
 from tests.waiting import WITHIN_S as WITHIN_S
@@ -57,9 +58,12 @@ def wait_for[Fact](condition: Callable[[], Fact | None], what: str, within_s: fl
 
 
 def environ(settings: Mapping[str, str] | None = None) -> dict[str, str]:
-    """Return the environment for a command from this checkout. Of the `AULARIO_*` variables, only the date is kept."""
+    """Return the environment for a command from this checkout. Of the `AULARIO_*` variables, only the date is kept.
+
+    The time zone is UTC, unless `settings` includes `NO_ZONE`.
+    """
     clean = {key: value for key, value in os.environ.items() if key == "AULARIO_NOW" or not key.startswith("AULARIO_")}
-    return {**clean, "NO_COLOR": "1", "TZ": "UTC", "PYTHONPATH": str(REPOSITORY), **(settings or {})}
+    return with_test_zone({**clean, "NO_COLOR": "1", "TZ": "UTC", "PYTHONPATH": str(REPOSITORY), **(settings or {})})
 
 
 def without_events(console: str) -> str:

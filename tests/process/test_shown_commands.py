@@ -56,7 +56,6 @@ def test_commands_print_the_output_shown_on_the_page(page: str, tmp_path: Path) 
     examples = list(examples_in(text))
     reader = Reader(tmp_path / "home", in_terminal=True)
     reader.environ["AULARIO_TERM"] = "2026-2"  # the default follows the date
-    reader.environ["AULARIO_TIME_ZONE"] = "UTC"
     reader.environ["AULARIO_NOW"] = "2026-08-24"  # before the term, unless a page sets another day
     try:
         if not any(example.command.startswith((UP.command, "aulario init")) for example in examples):

@@ -184,7 +184,17 @@ placements = built(
     since_minute=minutes,
 )
 breaks = few(st.tuples(dates, dates, names))
-term_dates = st.builds(DatesRequest, names, names, nothing | dates, nothing | dates, breaks, few(dates), attributions)
+term_dates = st.builds(
+    DatesRequest,
+    names,
+    names,
+    nothing | dates,
+    nothing | dates,
+    breaks,
+    few(dates),
+    attributions,
+    st.sampled_from([None, "UTC", "Asia/Tokyo"]),
+)
 rules = st.builds(
     RulesRequest,
     names,

@@ -44,7 +44,7 @@ Medicina;Anatomía;01;100;Ma 9-11, Ju 9-11
 COMMANDS: Final = {
     "status --wait 60": "primary",
     "term open spring --rooms rooms.csv --yes": "spring",
-    "term dates spring 2026-08-03 2026-11-27": "2026",
+    "term dates spring 2026-08-03 2026-11-27 --zone America/Bogota": "2026",
     "import sections.csv --term spring --yes -o json": "ACCEPTED",
     "request --faculty 1 Algebra 1 0 --term spring --when 'Fr 8-10' --transaction-id algebra -o json": "ACCEPTED",
     "request --faculty 2 Botany 1 0 --term spring --when 'Fr 8-10' -o json": "ACCEPTED",

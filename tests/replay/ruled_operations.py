@@ -57,8 +57,9 @@ class RuledOperations(RandomCommands):
         term = self._pick(undated or (self._terms() if self._happens(0.05) else ()))
         last = FIRST_MONDAY + timedelta(weeks=WEEKS, days=self._random.randrange(4))
         pauses = tuple((day, day, self._text("Holiday")) for day in self._some([self._day()], 0, 1))
+        zone = (None, "UTC", "America/Bogota")[last.day % 3]
         return self._operator_command(
-            commands.SetTermDates, term, first=str(FIRST_MONDAY), last=str(last), pauses=pauses
+            commands.SetTermDates, term, first=str(FIRST_MONDAY), last=str(last), pauses=pauses, zone=zone
         )
 
     def relist_ruled_term(self):

@@ -52,6 +52,7 @@ from ops.web.live import log_follower
 from ops.web.rooms import app as rooms_app
 from tests.inherited_logs import closing_logs_in_children
 from tests.process.running_cluster import wait_for
+from tests.time_zones import with_test_zone
 from tests.waiting import WITHIN_S
 from tests.web.compiled_templates import preload_templates
 
@@ -151,7 +152,7 @@ def _environment(settings: Mapping[str, str]) -> Iterator[None]:
         with pytest.MonkeyPatch.context() as patch:
             for name in [name for name in os.environ if name.startswith("AULARIO_")]:
                 patch.delenv(name)
-            for name, value in settings.items():
+            for name, value in with_test_zone(settings).items():
                 patch.setenv(name, value)
             time.tzset()
             yield

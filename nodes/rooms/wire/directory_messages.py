@@ -143,7 +143,7 @@ def _is_time_zone(value: Any) -> bool:
         return False
 
 
-_TIME_ZONE: Final = validated_type("text", "must be the IANA name of a time zone", _is_time_zone)
+TIME_ZONE: Final = validated_type("text", "must be the IANA name of a time zone", _is_time_zone)
 _FACULTY_IDS: Final = FieldType(list_reader(ID.read, "id", 1, Quotas().faculties_max), list)
 _COLUMNS: Final = validated_type(
     "text", "must be printable text", lambda value: type(value) is str and value.isprintable()
@@ -228,7 +228,7 @@ _CHANGES: Final = (
         Field("facultades", "faculties", _pair_list_type(ID, NAME, "pair", 1, FACULTIES_AT_ONCE_MAX)),
     ),
     declare_message(events.CurrentTermChosen, "semestre", Field("semester", "term", NAME)),
-    declare_message(events.TimeZoneChosen, "zona", Field("zona", "zone", _TIME_ZONE)),
+    declare_message(events.TimeZoneChosen, "zona", Field("zona", "zone", TIME_ZONE)),
     declare_message(
         events.ImportStarted,
         "importar",

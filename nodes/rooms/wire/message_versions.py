@@ -7,6 +7,7 @@ from typing import Final
 from nodes.rooms.wire.messages import (
     AnyMessage,
     CloseRequest,
+    DatesRequest,
     OpenRequest,
     PlacementsRequest,
     ReinstateRequest,
@@ -31,6 +32,8 @@ def type_tag_suffix(request: AnyMessage) -> str:
             return "" if request.at is None else "2"
         case OpenRequest():
             return "2" if request.other_terms else ""
+        case DatesRequest():
+            return "" if request.zone is None else "2"
         case RulesRequest():
             return "2" if request.published is not None or request.longest_hours or request.days_ahead else ""
         case CloseRequest():

@@ -236,6 +236,7 @@ class DatesRequest(NamedTuple):
     pauses: tuple[tuple[str, str, str], ...] = ()
     drops: tuple[str, ...] = ()
     attribution: Attribution | None = None
+    zone: str | None = None
 
 
 class RulesRequest(NamedTuple):

@@ -260,7 +260,7 @@ def revoke(feed_id: str, directory: Path) -> None:
 def warn_if_zone_is_unknown() -> None:
     if is_zone_unknown():
         echo(
-            "warning: no time_zone is set and this machine uses UTC, so deadlines, past meetings and calendars "
-            "use UTC; choose one with a command such as `aulario term zone America/Bogota`",
+            "warning: no time_zone is set and this machine uses UTC, so deadlines use UTC and calendars are "
+            "unavailable; choose one with a command such as `aulario term zone America/Bogota`",
             err=True,
         )

@@ -14,7 +14,7 @@ import click
 
 from nodes.config.cluster import BOTH
 from nodes.config.file import ENVIRONMENT_PREFIX
-from nodes.config.today import NOW_VARIABLE
+from nodes.config.today import NOW_VARIABLE, machine_uses_utc
 from nodes.process.interrupts import interrupt_on_signals
 from ops.cluster.launcher import RunningCluster, running_cluster
 from ops.cluster.listen_address import IpAddress
@@ -25,7 +25,6 @@ from ops.commands.terminal.options import DIRECTORY
 from ops.commands.web.command import create_requester_link
 from ops.config.catalog_file import format_catalog_csv
 from ops.config.directory import prepare_cluster, tour_list_path
-from ops.config.machine_zone import machine_uses_utc
 from ops.config.time_zone import set_display_zone, today
 from ops.lab.report.load_driver import open_load_driver
 from ops.lab.scratch_directory import find_free_base_port, new_cluster_directory

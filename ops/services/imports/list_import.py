@@ -43,7 +43,7 @@ from ops.services.imports.unlike_lists import ListDoubt, find_doubt
 from ops.services.plans import Actor
 from ops.text.formatting import format_count
 from ops.text.translations import get_translations
-from projections.rooms.commands import LIMIT_REACHED, RULE_VIOLATION, TERM_CLOSED, UNKNOWN_TERM, Result
+from projections.rooms.commands import LIMIT_REACHED, NO_TIME_ZONE, RULE_VIOLATION, TERM_CLOSED, UNKNOWN_TERM, Result
 from projections.rooms.directory.events import RowsLeftOut
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.import_options import ImportOptions, ListContext
@@ -51,7 +51,7 @@ from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.preview_results import ListPreview, PreviewRow
 from projections.rooms.planning.term_bookings import ImportHistory
 
-_TERM_REFUSALS: Final = (UNKNOWN_TERM, TERM_CLOSED, RULE_VIOLATION)
+_TERM_REFUSALS: Final = (UNKNOWN_TERM, NO_TIME_ZONE, TERM_CLOSED, RULE_VIOLATION)
 
 REPLANS_MAX: Final = 5
 """How often an unattended import plans its remaining rows again. Then it sends them all."""

@@ -5,24 +5,28 @@ from uuid import uuid4
 
 from nodes.rooms.wire.messages import DatesRequest
 from ops.services.plans import Actor, CommandPlan
+from ops.services.terms.time_zone import parse_zone
 from projections.rooms.commands import SetTermDates
 
 
 class DateChange(NamedTuple):
-    """New first and last days, breaks to add as (first, last, name), and the first days of breaks to remove."""
+    """New first and last days, breaks to add as (first, last, name), first days of breaks to remove, and a zone."""
 
     first: str | None = None
     last: str | None = None
     pauses: tuple[tuple[str, str, str], ...] = ()
     drops: tuple[str, ...] = ()
+    zone: str | None = None
 
 
 def plan_dates(actor: Actor, term: str, change: DateChange) -> CommandPlan[DatesRequest]:
-    return CommandPlan(DatesRequest(str(uuid4()), term, **change._asdict()), actor.operator_role())
+    """Raises InvalidInput for an unknown zone, or Forbidden."""
+    role = actor.operator_role()
+    if change.zone is not None:
+        change = change._replace(zone=parse_zone(change.zone))
+    return CommandPlan(DatesRequest(str(uuid4()), term, **change._asdict()), role)
 
 
 def dates_command(request: DatesRequest, actor: str = "") -> SetTermDates:
     """Return the command that the primary decodes from a request, for a dry run."""
-    return SetTermDates(
-        request.transaction_id, request.term, actor, request.first, request.last, request.pauses, request.drops
-    )
+    return SetTermDates(actor=actor, **request._asdict())

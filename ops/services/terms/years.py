@@ -21,6 +21,7 @@ from ops.services.terms.room_changes import apply_room_changes, find_changes_sin
 from ops.services.terms.room_names import NameConflict, RoomNames, RoomsOfTerm, rooms_by_name
 from ops.services.terms.term_dates import find_term_calendar
 from ops.services.terms.term_rules import copied_rules, plan_rules, rules_for_year
+from ops.services.terms.time_zone import require_known_zone
 from projections.rooms.domain.catalog import Catalog, CatalogInvalid, Room
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.term_rules import OPERATORS, TermRules
@@ -132,6 +133,7 @@ def plan_year_opening(
     if year.is_open:
         return []
     actor.operator_role()  # a user who may not open a year gets no other error
+    require_known_zone()  # the primary would refuse only the last command
     catalog = rooms_of_new_year(history, config, year)
     rules = rules_for_year(rules or _rules_to_copy(history, year, catalog), catalog)
     dates = DateChange(str(year.calendar.first), str(year.calendar.last))

@@ -6,10 +6,14 @@ from hashlib import sha256
 from importlib import import_module
 from typing import Final
 
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+
 from ops.cluster.grants.model import AccessGrant
-from ops.config.time_zone import zone_name
+from ops.config.time_zone import is_zone_unknown, zone_name
 from ops.services.calendars.calendar_sections import TermSections, select_feed_sections
 from ops.web.forked_workers import ForkedWorkerPool
+from ops.web.server import translations_for
 from projections.rooms.directory.grants import PERSON
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.personal_bookings import personal_bookings
@@ -69,6 +73,15 @@ class FeedCache:
 def calendar_title(university: str, subject: str) -> str:
     """Return the title of a calendar about `subject`, with the university's name if it is set."""
     return f"{subject} · {university}" if university else subject
+
+
+def require_zone_for_calendar(request: Request) -> None:
+    """Raise a 409 while the time zone is unknown, so that subscribers keep what they have instead of wrong hours.
+
+    A load balancer would count a 503 as a failed machine.
+    """
+    if is_zone_unknown():
+        raise HTTPException(409, translations_for(request)("calendar.no_zone"))
 
 
 def preload_calendar_library() -> None:

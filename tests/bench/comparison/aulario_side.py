@@ -98,7 +98,7 @@ def _set_term_dates(checkout: Checkout, directory: Path, terms: int) -> None:
         year = time.gmtime().tm_year + 1 + term
         dates = f"{year}-08-31", f"{year}-12-18"
         breaks = "--pause", f"{year}-10-12 Holiday", "--pause", f"{year}-11-23..{year}-11-27 Recess"
-        command = "term", "dates", f"bench-{term}", *dates, *breaks, "--dir", directory
+        command = "term", "dates", f"bench-{term}", *dates, *breaks, "--zone", "UTC", "--dir", directory
         with checkout.start(*command, stdout=subprocess.DEVNULL) as process:
             if process.wait() != 0:
                 raise click.ClickException(f"could not set the dates of a term in {checkout.name}")

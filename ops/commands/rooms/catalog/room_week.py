@@ -18,7 +18,6 @@ from ops.commands.terminal.listing import print_compact_table
 from ops.commands.terminal.options import DATE, NAME
 from ops.commands.terminal.output import output_option, print_rows
 from ops.commands.terminal.wrapping import echo
-from ops.commands.web.command import warn_if_zone_is_unknown
 from ops.config.cluster_options import ClusterOptions
 from ops.errors import USAGE, OperationError
 from ops.log.log_point import LogPoint, TimePoint
@@ -32,6 +31,7 @@ from ops.services.calendars.calendar_sections import find_feed_subject, select_s
 from ops.services.closures.closure_texts import closure_events_in_words
 from ops.services.export_rows import COLUMNS, ICS
 from ops.services.listings import require_term, viewed_day
+from ops.services.terms.time_zone import require_known_zone
 from ops.services.timetable import (
     APPENDED_COLUMNS,
     TimetableFilters,
@@ -190,7 +190,7 @@ def _build_calendar_file(
         raise click.UsageError(
             "the term has no dates: set them with `aulario term dates`, or give --from 2026-08-03 --to 2026-11-28"
         )
-    warn_if_zone_is_unknown()
+    require_known_zone()
     return render_dated_calendar([sections])
 
 

@@ -24,7 +24,7 @@ def term() -> None:
     \b
     Examples:
       aulario term open 2038-1 --rooms rooms.xlsx --dir cluster
-      aulario term dates 2038-1 2038-01-18 2038-05-28 --dir cluster
+      aulario term dates 2038-1 2038-01-18 2038-05-28 --zone America/Bogota --dir cluster
       aulario term use 2038-1 --dir cluster
       aulario term list --dir cluster
       aulario term close 2037-2 --dir cluster

@@ -32,7 +32,6 @@ from ops.commands.rooms.terms.year_steps import open_years_for_gaps
 from ops.commands.terminal.options import NAME, cluster_options
 from ops.commands.terminal.output import output_option, print_json
 from ops.commands.terminal.wrapping import terminal_width
-from ops.commands.web.command import warn_if_zone_is_unknown
 from ops.config.cluster_options import ClusterOptions
 from ops.config.command_lines import pasteable_command, pasteable_option
 from ops.config.time_zone import today
@@ -73,6 +72,7 @@ SHOWN_MAX: Final = 20
     metavar="DATE",
     help="Remove the break that begins on this day. May be repeated.",
 )
+@click.option("--zone", metavar="ZONE", help="Also choose the time zone of all terms, such as America/Bogota.")
 @dry_run_option
 @as_option
 @cluster_options
@@ -83,6 +83,7 @@ def term_dates(
     last: date | None,
     breaks: tuple[Break, ...],
     drops: tuple[date, ...],
+    zone: str | None,
     is_dry_run: bool,
     principal: Principal,
     cluster: ClusterOptions,
@@ -93,6 +94,8 @@ def term_dates(
     Dates are written YYYY-MM-DD, and ranges include both ends. Weekly meetings do not take place during a break, so
     their rooms are free; a booking for a date in a break does take place. Existing breaks are kept unless you drop
     them.
+
+    Dates need a time zone. If the cluster has none, give --zone. The dates and the zone change together, or not at all.
 
     With only TERM, the dates are read from the log on this machine. Changing them requires an operator's key, and opens
     the term if necessary. A change is refused if a room would be booked twice or used while closed, or if it would
@@ -107,21 +110,20 @@ def term_dates(
 
     \b
     Examples:
-      aulario term dates 2037-2 2037-08-31 2037-12-18 --pause "2037-09-07 Labor Day"
+      aulario term dates 2037-2 2037-08-31 2037-12-18 --zone America/Bogota --pause "2037-09-07 Labor Day"
       aulario term dates 2037-2 --pause "2037-11-23..2037-11-27 Thanksgiving recess"
       aulario term dates 2037-2 --drop-pause 2037-09-07 --dir cluster
       aulario term dates 2037-2
     """
     if first is not None and last is None:
         raise click.UsageError("give both FIRST and LAST, or neither")
-    if first is None and not breaks and not drops:
+    if first is None and not breaks and not drops and zone is None:
         _print_term_dates(name, read_calendar(cluster, listed_history(cluster), name), cluster, output)
         return
     start, end = (None, None) if first is None else (str(first), str(last))
     pauses = tuple((str(term_break.first), str(term_break.last), term_break.name) for term_break in breaks)
-    request = plan_dates(
-        Actor.with_key(principal), name, DateChange(start, end, pauses, tuple(map(str, drops)))
-    ).command
+    change = DateChange(start, end, pauses, tuple(map(str, drops)), zone)
+    request = plan_dates(Actor.with_key(principal), name, change).command
     validate_request(request, principal)
     command = dates_command(request, str(principal))
     check_room_names(cluster, name, command)
@@ -132,12 +134,12 @@ def term_dates(
         [name, *filter(None, (start, end))],
         *(pasteable_option("--pause", format_term_break(term_break)) for term_break in breaks),
         *(pasteable_option("--drop-pause", day) for day in drops),
+        pasteable_option("--zone", request.zone) if request.zone else "",
         cluster.cluster_flag,
         principal_retry_option(principal),
     )
     options = ReplyOptions(retry_command, cluster, output)
     config = current_configuration(cluster)
-    warn_if_zone_is_unknown()
 
     def finish(receipt: Receipt | None) -> ReplyDetails:
         history = local_log(cluster).after(receipt)
@@ -164,7 +166,9 @@ def _preview_and_exit(command: SetTermDates, cluster: ClusterOptions, output: st
         raise OperationError(printable_text(f"this would be refused ({refusal.code}): {refusal.reason}"), REFUSED)
     term_calendars = configured_calendars(cluster.load_configuration())
     calendar = changed_calendar(find_term_calendar(local_log(cluster).current(), command.term, term_calendars), command)
-    print_dry_run({"semester": command.term}, _build_reply_details(calendar, result.effects, output), output)
+    print_dry_run(
+        {"semester": command.term}, _build_reply_details(calendar, command.zone, result.effects, output), output
+    )
 
 
 def _describe_change(
@@ -174,16 +178,21 @@ def _describe_change(
     seq = 0 if receipt is None else receipt.seq
     if history is None or (calendar := find_term_calendar(history, command.term, {})) is None:
         return build_effect_details(None, output)
-    details = _build_reply_details(calendar, applied_effects(history, command, seq, today()), output)
+    details = _build_reply_details(calendar, command.zone, applied_effects(history, command, seq, today()), output)
     return with_side_effects(details, history, command.term, receipt)
 
 
-def _build_reply_details(calendar: TermCalendar, effects: Sequence[BookingEffect] | None, output: str) -> ReplyDetails:
+def _build_reply_details(
+    calendar: TermCalendar, zone: str | None, effects: Sequence[BookingEffect] | None, output: str
+) -> ReplyDetails:
     # A new holiday may affect every section of the term, which would push the result off the screen.
     visible_effects = effects[:SHOWN_MAX] if effects and output != JSON and terminal_width() is not None else effects
     fields, lines = build_effect_details(visible_effects, output)
     if omitted_count := len(effects or ()) - len(visible_effects or ()):
         lines = [*lines, f"and {format_count(omitted_count, 'more section')}; -o json or a pipe lists them all"]
+    if zone is not None:
+        fields = {"time_zone": zone, **fields}
+        lines = [f"time zone    {zone}", *lines]
     return ReplyDetails({**calendar_json_fields(calendar), **fields}, [*_calendar_lines(calendar), *lines])
 
 

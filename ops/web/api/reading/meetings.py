@@ -8,7 +8,7 @@ from typing import Annotated, Any, Final
 from msgspec import UNSET, Meta, Struct, UnsetType, field
 from starlette.responses import Response
 
-from ops.config.time_zone import today
+from ops.config.time_zone import is_zone_unknown, today
 from ops.services.calendars.calendar_sections import TermSections, select_sections
 from ops.services.json_types import Input
 from ops.services.timetable import TimetableFilters, timetable_row
@@ -167,6 +167,8 @@ async def get_calendar(call: Call, parameters: CalendarQuery) -> Response:
     filters = resolve_filter_names(api, term, parameters.room, parameters.building, parameters.program)
     if term.calendar is None:
         raise ApiError(409, f"term {term.name} has no dates; set them with `aulario term dates`", field="term")
+    if is_zone_unknown():
+        raise ApiError(409, "the cluster has no time zone; choose one with `aulario term zone`")
 
     def render_calendar() -> bytes:
         sections = TermSections(term.calendar, ())

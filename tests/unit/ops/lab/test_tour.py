@@ -2,6 +2,7 @@
 
 import json
 from collections import Counter
+from dataclasses import replace
 from datetime import date, timedelta
 from urllib.parse import urlsplit
 
@@ -35,7 +36,7 @@ class InProcessCluster:
 
     def __init__(self, directory, today):
         self.config = prepare_cluster(directory, pattern=BOTH, rooms=format_catalog_csv(campus_rooms()), overrides={})
-        self.driver = Driver(create_configured_machine(self.config))
+        self.driver = Driver(create_configured_machine(replace(self.config, time_zone="UTC")))
         self.term = InventedTerm(self.config.term, today, self.config.faculty_names())
         self.program_ids = {
             (faculty.id, name): number for faculty in self.config.faculties for number, name in faculty.programs.items()

@@ -5,6 +5,7 @@ import re
 
 import pytest
 
+from ops.config import time_zone
 from ops.text.translations import get_translations
 from ops.web.chat.program_schedule import ProgramScheduleCache
 from ops.web.views.room_map import RoomMapBuilder
@@ -213,3 +214,14 @@ def test_chat_shows_nothing_of_a_term_that_is_being_prepared(tmp_path, set_clock
     assert (site.announcements(), schedule()) == ({}, [])
     campus.set_rules(open_to="faculties")
     assert schedule()
+
+
+def test_calendars_are_refused_while_the_zone_is_unknown(site, set_clock, monkeypatch):
+    monkeypatch.setattr("time.tzname", ("UTC", "UTC"))
+    time_zone.set_display_zone(None)
+    for url in ("/api/calendar.ics?room=A1", "/aulas/semana.ics?aula=A1"):
+        assert "time zone" in site.get(url, 409)
+    assert 'id="no-zone"' in site.get("/hoy")
+    time_zone.set_logged_zone("America/Bogota")
+    assert "DTSTART:20270315T130000Z" in site.get("/aulas/semana.ics?aula=A1")
+    assert 'id="no-zone"' not in site.get("/hoy")

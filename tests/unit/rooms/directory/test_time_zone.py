@@ -1,6 +1,7 @@
 """The time zone in the log."""
 
 import pickle
+import time
 from datetime import date
 from zoneinfo import ZoneInfo
 
@@ -12,7 +13,7 @@ from nodes.rooms.wire.directory_messages import DIR
 from nodes.rooms.wire.fields import FieldError, read
 from ops.config.time_zone import set_display_zone, set_logged_zone
 from ops.log.local_log import empty_history
-from projections.rooms.commands import SetTermDates
+from projections.rooms.commands import NO_TIME_ZONE, OpenTerm, Reserve, SetTermDates, SetTermRules
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import TimeZoneChosen
 from projections.rooms.history.store import RequestHistory
@@ -81,3 +82,45 @@ def test_history_before_the_choice_keeps_the_files_zone(driver, request):
 def test_primary_refuses_what_is_no_zone(zone):
     with pytest.raises(FieldError, match="IANA"):
         read(DIR, {"tipo": "DIR", "transaction_id": "t", "cambio": {"tipo": "zona", "zona": zone}})
+
+
+@pytest.fixture
+def driver_without_zone(tmp_path, monkeypatch):
+    """Return a primary on a machine that uses UTC, whose file has dates for the term Dated but no zone."""
+    monkeypatch.setattr(time, "tzname", ("UTC", "UTC"))
+    path = tmp_path / "aulario.toml"
+    path.write_text("[dates.Dated]\nfirst = 2031-03-03\nlast = 2031-05-30\n")
+    return Driver(create_machine(load(path, {}, {}), LABELLED))
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        SetTermDates("dates", "Spring", OPERATOR, "2031-03-03", "2031-05-30"),
+        OpenTerm("open", "Dated", LABELLED.rooms, OPERATOR),
+        SetTermRules("rules", "Dated", OPERATOR, lock_past=True),
+        Reserve("request", 1, "F1", 1, "P1", "Dated", 1, 0),
+    ],
+)
+def test_term_gets_no_dates_until_a_zone_is_chosen(driver_without_zone, command):
+    driver = driver_without_zone
+    driver.do(OpenTerm("undated", "Autumn", LABELLED.rooms, OPERATOR))
+    assert driver.do(command).code == NO_TIME_ZONE
+    assert list(driver.machine.inventory.terms) == ["Autumn"]
+    change(driver, TimeZoneChosen("UTC"))
+    driver.do(command)
+    assert driver.machine.inventory.terms[command.term].calendar.first == date(2031, 3, 3)
+
+
+def test_dates_and_zone_change_together_or_not_at_all(driver_without_zone):
+    driver = driver_without_zone
+    state = driver.machine.inventory
+    command = SetTermDates("dates", "Spring", OPERATOR, "2031-03-03", "2031-05-30", zone="Asia/Tokyo")
+    driver.do(command._replace(last="2031-01-01"))
+    assert (state.directory.time_zone, state.terms) == (None, {})
+    driver.do(command)
+    assert {"TimeZoneChosen", "TermDated"} <= {entry.type for entry in driver.batches[-1].entries}
+    assert (state.directory.time_zone, state.terms["Spring"].calendar.last) == ("Asia/Tokyo", date(2031, 5, 30))
+    driver.do(command._replace(transaction_id="same dates", zone="Europe/Madrid"))
+    driver.do(command)  # a late retry
+    assert state.directory.time_zone == "Europe/Madrid"

@@ -1,6 +1,6 @@
 """/periodos/fechas: set the first and last day of a term, add or remove breaks, and choose the time zone."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import Final
 from uuid import uuid4
@@ -14,7 +14,7 @@ from starlette.responses import RedirectResponse, Response
 from es.name_validation import clean_text
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.messages import DatesRequest, DirectoryRequest, Res
-from ops.config.time_zone import configured_zone, current_moment, today
+from ops.config.time_zone import configured_zone, current_moment, is_zone_unknown, today, zone_name
 from ops.services.errors import InvalidInput
 from ops.services.plans import CommandPlan
 from ops.services.terms.between_terms import plan_years_for_gaps
@@ -31,6 +31,7 @@ from ops.web.actions.commands import CommandSender
 from ops.web.actions.dry_runs import dry_run_in_child
 from ops.web.actions.page_action import PageAction
 from ops.web.actions.year_steps import send_year_steps
+from ops.web.form_edits import FormEdit, read_edit
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.administration.drafts import start_as_draft
@@ -44,7 +45,6 @@ from ops.web.views.localization import blocking_request, refusal_in_words
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.commands import ACCEPTED, Result
 from projections.rooms.decisions.term_dates import changed_calendar
-from projections.rooms.directory.events import TimeZoneChosen
 from projections.rooms.domain.term_calendar import Break, InvalidCalendar, InvalidDates, TermCalendar
 from projections.rooms.events import TermDated
 from projections.rooms.history.store import RequestHistory
@@ -57,8 +57,6 @@ YEAR_NOT_UPDATED: Final = "faltan_aulas"
 GAP_NOT_OPENED: Final = "sin_abrir"
 """A query parameter that reports that the year for a new gap could not be opened."""
 
-_CHANGE_FIELDS: Final = ("desde", "hasta", "zona", "zona_antes", "pausa", "inicio", "fin", "quita")
-
 
 def build_routes(
     config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSender
@@ -70,7 +68,7 @@ def build_routes(
         error: str | None = None,
         form_values: FormData | None = None,
         blocking: int | None = None,
-        zone_error: str | None = None,
+        errors: Mapping[str, str] | None = None,
     ) -> Response:
         term = require_term(request, map_builder)
         translate = translations_for(request)
@@ -91,18 +89,21 @@ def build_routes(
             warnings.append(translate("room_names.year_not_updated", term=term))
         if GAP_NOT_OPENED in request.query_params:
             warnings.append(translate("between_terms.gap_not_opened"))
+        edit = _read_dates_edit(form_values or FormData(), calendar)
+        # The form is shown with the current values, so this is the last chance to report a conflict.
+        errors = {**(errors or {}), **edit.conflict_errors(translate)}
         return render_template(
             request,
             "rooms/term_dates.html",
-            400 if error or zone_error else 200,
+            400 if error or errors else 200,
             term=term,
             calendar=calendar,
             breaks=breaks,
             error=error,
             blocking=blocking,
-            zone_error=zone_error,
+            edit=edit,
+            errors=errors,
             zone_names=list_zone_names(),
-            saved_zone=configured_zone(),
             typed=form_values or {},
             is_saved="hecho" in request.query_params and not error,
             effects=[(effect.name, list(schedule_changes_in_words(effect, translate))) for effect in effects],
@@ -127,7 +128,7 @@ def build_routes(
             date_range=partial(date_range_in_words, translate=translations_for(request)),
             preview=preview,
             notification_key=_notification_key(config, follower.history.is_published(term), preview),
-            fields={name: form[name] for name in _CHANGE_FIELDS if name in form},
+            fields={name: value for name, value in form.items() if name != "revisar"},
             action=url_with_query(PATH, {"periodo": term, "volver": _booking_url(request)}),
         )
 
@@ -149,21 +150,21 @@ def build_routes(
         if "edita" in form:
             return await show_dates_form(request, form_values=form)
         translate = translations_for(request)
-        zone = clean_text(str(form.get("zona", "")))
-        zone_plan = None
-        is_zone_only = "zona" in form and ("solo_zona" in form or "desde" not in form)
-        # An unedited zone is not saved again, because someone may have changed it since the form was shown.
-        if is_zone_only or zone not in ("", form.get("zona_antes")):
-            try:
-                zone_plan = plan_time_zone(signed_in_user(request).actor, zone)
-            except InvalidInput as error:
-                return await show_dates_form(request, form_values=form, zone_error=error.text(translate))
-        query = {"periodo": term, "volver": _booking_url(request), "zona": "1" if zone_plan else ""}
-        if zone_plan and is_zone_only:
-            return await save_zone(request, zone_plan, form) or RedirectResponse(url_with_query(PATH, query), 303)
+        edit = _read_dates_edit(form, map_builder.calendar(term))
+        if "zona" in form and ("solo_zona" in form or "desde" not in form):
+            return await save_zone(request, term, form, edit)
+        if edit.conflicts:
+            return await show_dates_form(request, translate("refused.NOT_CHANGED"), form)
+        change = _date_change_from_form(form, edit)
+        if is_zone_unknown() and change.zone is None:
+            return await show_dates_form(request, form_values=form, errors={"zona": translate("time_zone.required")})
         action = PageAction(request, "set term dates", term=term)
         is_new_term = term not in follower.history.terms
-        plan = plan_dates(action.person.actor, term, _date_change_from_form(form))
+        try:
+            plan = plan_dates(action.person.actor, term, change)
+        except InvalidInput as error:
+            return await show_dates_form(request, form_values=form, errors={"zona": error.text(translate)})
+        query = {"periodo": term, "volver": _booking_url(request), "zona": "1" if change.zone else ""}
         if is_year(follower.history, term):  # with other dates, it would no longer be a year
             raise HTTPException(400, translate("between_terms.fixed_dates"))
         try:  # The servers check this too, but explain it only in English.
@@ -183,8 +184,6 @@ def build_routes(
         catalog = map_builder.catalog(term)
         if is_new_term and (failure := await start_as_draft(request, sender, follower.history, term, catalog)):
             return failure
-        if zone_plan and (failure := await save_zone(request, zone_plan, form, translate("time_zone.only_dates"))):
-            return failure
         query |= {"evento": str(answer.receipt.seq) if answer.receipt else "", "hecho": "1"}
         if not await add_rooms_to_years(request, sender, follower.history, term):
             return RedirectResponse(url_with_query(PATH, query | {YEAR_NOT_UPDATED: "1"}), 303)
@@ -200,17 +199,22 @@ def build_routes(
             return False
         return await send_year_steps(request, sender, "opened a year", steps) is None
 
-    async def save_zone(
-        request: Request, plan: CommandPlan[TimeZoneChosen], form: FormData, note: str = ""
-    ) -> Response | None:
-        """Save the time zone. If that fails, return the form with the note and the reason."""
+    async def save_zone(request: Request, term: str, form: FormData, edit: FormEdit) -> Response:
+        """Save only the time zone."""
         translate = translations_for(request)
+        if "zona" in edit.conflicts:
+            return await show_dates_form(request, form_values=form)
+        try:
+            plan = plan_time_zone(signed_in_user(request).actor, edit.values["zona"])
+        except InvalidInput as error:
+            return await show_dates_form(request, form_values=form, errors={"zona": error.text(translate)})
         action = PageAction(request, "chose the time zone", zone=plan.command.zone)
         answer = await action.send(sender, DirectoryRequest(str(uuid4()), plan.command), plan.role)
         if answer is None or (isinstance(answer, Res) and answer.status != ACCEPTED):
             problem = translate("terms.unknown") if answer is None else refusal_in_words(answer, translate)
-            return await show_dates_form(request, form_values=form, zone_error=f"{note} {problem}".strip())
-        return None
+            return await show_dates_form(request, form_values=form, errors={"zona": problem})
+        query = {"periodo": term, "volver": _booking_url(request), "zona": "1"}
+        return RedirectResponse(url_with_query(PATH, query), 303)
 
     return [
         PageRoute(PATH, show_dates_form, Access.OPERATORS),
@@ -249,7 +253,20 @@ def _seq_of_date_change(history: RequestHistory, seq_text: str) -> int:
     return seq if note is not None and note.type == TermDated.__name__ else 0
 
 
-def _date_change_from_form(form: FormData) -> DateChange:
+def _read_dates_edit(form: FormData, calendar: TermCalendar | None) -> FormEdit:
+    """Read the changes of the first day, the last day and the zone. An empty zone changes nothing."""
+    # A zone that only this machine has counts as a change, so that saving records it for all machines.
+    zone = configured_zone() or ("" if zone_name() in list_zone_names() else zone_name())
+    current = {"desde": "", "hasta": "", "zona": zone}
+    if calendar is not None:
+        current |= {"desde": str(calendar.first), "hasta": str(calendar.last)}
+    submitted = {name: clean_text(str(form[name])) for name in current if name in form}
+    if not submitted.get("zona"):
+        submitted.pop("zona", None)
+    return read_edit(form, submitted, current)
+
+
+def _date_change_from_form(form: FormData, edit: FormEdit) -> DateChange:
     """Read whichever of the page's three forms of dates was posted."""
     form_values = {name: clean_text(str(value)) for name, value in form.items()}
     if "quita" in form_values:
@@ -257,7 +274,7 @@ def _date_change_from_form(form: FormData) -> DateChange:
     if "pausa" in form_values:
         first = form_values.get("inicio", "")
         return DateChange(pauses=((first, form_values.get("fin") or first, form_values["pausa"]),))
-    return DateChange(first=form_values.get("desde", ""), last=form_values.get("hasta", ""))
+    return DateChange(first=edit.changes.get("desde"), last=edit.changes.get("hasta"), zone=edit.changes.get("zona"))
 
 
 def _describe_refusal(refusal: Res | Result, translate: Translations) -> str:

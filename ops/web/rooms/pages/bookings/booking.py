@@ -19,6 +19,7 @@ from ops.services.bookings.book import plan_booking
 from ops.services.bookings.classes import ClassNames, find_class, list_classes
 from ops.services.bookings.hold import plan_hold
 from ops.services.terms.between_terms import YearSteps
+from ops.services.terms.time_zone import list_zone_names
 from ops.services.terms.years import Year, plan_year_opening, rooms_of_new_year
 from ops.web.actions.commands import CommandSender, operator_principal, wait_for_request_number
 from ops.web.actions.page_action import PageAction
@@ -147,6 +148,7 @@ def build_routes(
             is_operator=is_operator,
             dates_url=url_with_query(term_dates.PATH, {"periodo": term, "volver": booking_url}),
             weekly_url=weekly_url,
+            zone_names=list_zone_names(),
         )
 
     async def show_form(request: Request) -> Response:

@@ -25,7 +25,7 @@ from ops.web.server import get_site_context, render_template, run_download_in_wo
 from ops.web.sessions import signed_in_user
 from ops.web.views.date_fields import parse_date_or_none
 from ops.web.views.downloads import attachment_response
-from ops.web.views.feed_cache import MEDIA_TYPE
+from ops.web.views.feed_cache import MEDIA_TYPE, require_zone_for_calendar
 from ops.web.views.own_bookings import state_key, summarize_request
 from ops.web.views.paging import select_page
 from ops.web.views.personal_week import PersonalWeek
@@ -91,7 +91,9 @@ def build_routes(history: RequestHistory) -> Sequence[PageRoute]:
 
     @run_download_in_worker
     def download_calendar(request: Request) -> Response:
-        content = render_dated_calendar(select_feed_sections(history, PERSON, _require_account(request)))
+        account = _require_account(request)
+        require_zone_for_calendar(request)
+        content = render_dated_calendar(select_feed_sections(history, PERSON, account))
         return attachment_response("aulario.ics", content, MEDIA_TYPE)
 
     async def show_subscription(request: Request) -> Response:

@@ -38,7 +38,7 @@ from ops.web.routes import Access, PageRoute
 from ops.web.server import get_site_context, render_template, translations_for
 from ops.web.sessions import LOCAL_ONLY, current_user, signed_in_user
 from ops.web.views.downloads import attachment_response
-from ops.web.views.feed_cache import MEDIA_TYPE, FeedCache, preload_calendar_library
+from ops.web.views.feed_cache import MEDIA_TYPE, FeedCache, preload_calendar_library, require_zone_for_calendar
 from ops.web.views.room_map import RoomMapBuilder, room_map_for_request
 from projections.rooms.directory.grants import FEED
 from projections.rooms.domain.term_calendar import InvalidDates
@@ -133,6 +133,8 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, university:
                 return render_page(request, selection)
             if days[1] < days[0]:
                 return render_page(request, selection, 400, error="week.wrong_days")
+        else:
+            require_zone_for_calendar(request)
         try:
             content = (
                 render_weekly_calendar(selection.sections, *days)
@@ -169,6 +171,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, university:
         sections = get_site_context(request).sessions.grants.find(FEED, hash_secret(request.path_params["code"]))
         if sections is None:
             return PlainTextResponse("This calendar does not exist or was revoked.", 404)
+        require_zone_for_calendar(request)
         workers = get_site_context(request).download_workers
         headers = revalidation_headers(await feed_cache.entity_tag(sections, workers))
         if matches_etag(request, headers["ETag"]):

@@ -20,7 +20,7 @@ from ops.web.server import get_site_context, translations_for
 from ops.web.views import links
 from ops.web.views.booking_limits import terms_being_prepared
 from ops.web.views.downloads import attachment_response
-from ops.web.views.feed_cache import MEDIA_TYPE, calendar_title
+from ops.web.views.feed_cache import MEDIA_TYPE, calendar_title, require_zone_for_calendar
 from ops.web.views.room_map import RoomMapBuilder
 from ops.web.views.schedule_blocks import Audience
 from ops.web.views.schedule_context import requested_day, requested_term
@@ -54,10 +54,11 @@ def render_calendar_file(
 ) -> Response:
     """Return the meetings of the week's subjects in the chosen term, or else in all terms that feeds show.
 
-    Raises a 404 if none of the subjects exists.
+    Raises a 404 if none of the subjects exists, or a 409 if the time zone is unknown.
     """
     if (subject := requested_subject(request, _KINDS)) is None:
         raise HTTPException(404)
+    require_zone_for_calendar(request)
     parameter, names = subject
     chosen_term = _chosen_term(request, history, map_builder)
     parts = []

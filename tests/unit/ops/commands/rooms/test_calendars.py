@@ -216,11 +216,10 @@ def test_init_stores_the_local_time_zone_in_the_configuration(tmp_path):
 
 
 @pytest.mark.slow
-def test_calendar_is_written_with_a_warning_if_no_time_zone_is_configured(cluster):
+def test_calendar_is_refused_if_no_time_zone_is_configured(cluster):
     command = "room", "week", "--program", "algebra", "-o", "ics", "--term", TERM, "--dir", cluster
     process = aulario(*command, environ=in_zone("UTC"))
-    assert (process.returncode, "warning: no time_zone" in process.stderr) == (0, True)
-    assert "DTSTART:20260831T120000Z" in process.stdout
+    assert (process.returncode, process.stdout, "aulario term zone" in process.stderr) == (1, "", True)
     process = aulario(*command, environ={"AULARIO_TIME_ZONE": "America/New_York"})
     assert "DTSTART:20260831T160000Z" in process.stdout and "warning" not in process.stderr
 
