@@ -12,6 +12,7 @@ from ops.text.placements import closure_updates_in_words
 from ops.text.reasons import REVOKED, SIGNED_OUT, translated_reason
 from ops.text.requests import named_rooms, room_counts_in_words
 from ops.text.roles import roles_in_words
+from ops.text.room_differences import difference_counts_in_words, difference_in_words
 from ops.text.timeline import step_in_words
 from ops.text.translations import Translations
 from projections.rooms import events
@@ -33,7 +34,7 @@ _DESCRIBERS: Final[dict[str, _Describer]] = {}
 
 
 class EventRow(NamedTuple):
-    """An event in words. `lines` begins with its headline, and leaves out `omitted_count` changed bookings."""
+    """An event in words. `lines` begins with its headline, and leaves out `omitted_count` bookings or rooms."""
 
     event: LogEvent
     actor: str
@@ -47,12 +48,12 @@ def build_event_row(
     history: RequestHistory,
     subject: EventFilter,
     translate: Translations,
-    bookings_max: int | None = None,
+    changes_max: int | None = None,
     reader: Reader = UNRESTRICTED,
     *,
     as_logged: bool = False,
 ) -> EventRow:
-    """Describe an event and, for a correction, those of its changes that match `subject`.
+    """Describe an event and, for a correction or a room list, those of its changes that match `subject`.
 
     Unless `as_logged` is set, the events of a booking around taken dates name all its meetings.
     """
@@ -62,6 +63,13 @@ def build_event_row(
     reason = reason if reader.may_read_event_reason(history, event.seq) else ""
     is_in_headline = event.type == "GrantsRevoked" and reason in (REVOKED, SIGNED_OUT)
     reason = translated_reason(reason, translate) if reason and not is_in_headline else ""
+    if event.type == events.TermRelisted.__name__:
+        differences = subject.room_differences(history.terms[event.body["term"]], event.seq)
+        lines = [difference_in_words(difference, translate) for difference in differences[:changes_max]]
+        omitted_count = len(differences) - len(lines)
+        if omitted_count:  # a removal must not go unnoticed among hundreds of other changes
+            headline = f"{headline}: {difference_counts_in_words(differences, translate)}"
+        return EventRow(event, actor, [headline, *(lines or [translate("log.unchanged")])], reason, omitted_count)
     if event.type != "Corrected":
         return EventRow(event, actor, [headline, *_details_in_words(event, history, translate)], reason)
 
@@ -71,7 +79,7 @@ def build_event_row(
     if subject.term not in (None, event.body["term"]):  # "the whole term" would be read as the selected term
         changes = [f"{change} ({event.body['term']})" for change in changes]
     numbers = list(subject.revised_requests(event.seq))
-    bookings = (history.booking_by_number(number).as_logged() for number in numbers[:bookings_max])
+    bookings = (history.booking_by_number(number).as_logged() for number in numbers[:changes_max])
     steps = [reader.view(booking).step_at(event.seq) for booking in bookings]
     changes += steps_in_words(steps, translate)
     # Readers look for a course or a room, so the changes replace the general headline.

@@ -105,6 +105,10 @@ def summarize(log: LmdbLog) -> dict[str, Any]:
         fold.apply(batch)
         kinds |= event_kinds(batch)
         for line in exporter.export_batch(batch):
+            if line["type"] == "TermRelisted":
+                # These follow from the catalogs, and are newer than the recorded digests.
+                for field in ("changed", "added", "removed"):
+                    line["body"].pop(field, None)
             export_hash.update(json.dumps(line, ensure_ascii=False, sort_keys=True).encode())
     head = log.head()
     return {

@@ -172,7 +172,7 @@ def export(cluster: ClusterOptions, criteria: EventCriteria, readable: bool, out
     """Print every committed event that matches all the filters.
 
     In JSON and CSV, each event has seq, epoch, ts (µs), actor, type, hash (of its batch) and body. Readable rows have
-    seq, time, type, who, what and reason; a correction has one for each change.
+    seq, time, type, who, what and reason; a correction or a room list has one for each change.
 
     In Reserved and Denied events, program is the program's registered name. If the request used a different name, it is
     in asked_as.

@@ -13,8 +13,9 @@ from projections.rooms.domain.meeting_times import format_hours_compactly, parse
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import section_name
 from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.history.export import EventExporter
+from projections.rooms.history.export import EventExporter, read_room_differences
 lazy from ops.text.dates import meetings_in_words
+lazy from ops.text.room_differences import difference_counts_in_words, difference_in_words
 lazy from ops.text.translations import get_translations
 
 COLUMNS = ("seq", "time", "epoch", "actor", "type", "what")
@@ -22,6 +23,8 @@ ROOM_LISTS = ("classrooms", "labs", "mobile")
 OMITTED_FIELDS = frozenset(
     ("policy", "catalog_id", "faculty_id", "program_id", "schedule", "origin", "attribution", "moment", "series")
 ) | {"is_reversible"}  # every release of a current cluster has it
+_ROOM_DIFFERENCE_FIELDS: Final = frozenset(("renamed", "changed", "added", "removed"))
+_ROOM_DIFFERENCES_MAX: Final = 3
 _YEAR_9999_US: Final = 253_370_764_800_000_000
 
 _DESCRIBED_BY_STEPS: Final = frozenset(("transaction_id", "term", "changes", "amendments", "dismissed", "since"))
@@ -37,8 +40,8 @@ def export_events_with_calendars(exporter: EventExporter, batch: Batch) -> Itera
 def event_row(event: Mapping[str, Any]) -> dict[str, Any]:
     """Return the table row for an event.
 
-    A catalog is reduced to its number of rooms; `log show` prints the details. Bodies of other applications' events
-    are printed unchanged.
+    A catalog is reduced to its number of rooms, and many changes to their number; `log show` prints the details. Bodies
+    of other applications' events are printed unchanged.
     """
     body = event["body"]
     calendar = event.get("calendar")
@@ -110,6 +113,8 @@ def _describe_fields(body: Mapping[str, Any], calendar: TermCalendar | None) -> 
         omitted_fields |= {"at"}
     if body.keys() & {"schedule", "skips_breaks"}:  # its weeks alone do not give the dates of such a request
         calendar = None
+    if "catalog_id" in body:
+        omitted_fields |= _ROOM_DIFFERENCE_FIELDS
     words = _describe_person(body)
     for name, value in body.items():
         if not value or name in omitted_fields:
@@ -124,7 +129,15 @@ def _describe_fields(body: Mapping[str, Any], calendar: TermCalendar | None) -> 
             words.append(f"except {_describe_periods(value, calendar)}")
         else:
             words.append(_describe_field(name, value))
-    return words
+    return words + _describe_room_differences(body) if "catalog_id" in body else words
+
+
+def _describe_room_differences(body: Mapping[str, Any]) -> list[str]:
+    differences = read_room_differences(body)
+    translate = get_translations("en")
+    if len(differences) > _ROOM_DIFFERENCES_MAX:
+        return [f"({difference_counts_in_words(differences, translate)})"]
+    return [f"({difference_in_words(difference, translate)})" for difference in differences]
 
 
 def _describe_field(name: str, value: Any) -> str:

@@ -16,7 +16,7 @@ from ops.log.event_selection import EventSelection
 from ops.log.local_log import empty_history
 from ops.log.log_source import LogSource
 from ops.log.reader import committed_batches, open_log_readonly, replay_committed_events
-from ops.text.events import build_event_row
+from ops.text.events import EventRow, build_event_row
 from ops.text.formatting import format_timestamp
 from ops.text.output_formats import TABLE, XLSX, get_event_json_encoder
 from ops.text.translations import get_translations
@@ -86,9 +86,18 @@ def _readable_rows(selection: EventSelection, seqs: Iterable[int]) -> Iterator[R
     translate = get_translations("en")
     for event in filter(None, map(reader.event, seqs)):
         row = build_event_row(event, selection.history, selection.subject, translate, as_logged=True)
-        # A correction may change thousands of bookings, which would not fit in one cell.
-        for text in row.lines if event.type == "Corrected" else ["; ".join(row.lines)]:
+        for text in _split_into_cells(row):
             yield dict(zip(COLUMNS, (event.seq, event.ts_us, event.type, row.actor, text, row.reason), strict=True))
+
+
+def _split_into_cells(row: EventRow) -> Sequence[str]:
+    """A correction or a room list may make thousands of changes, which would not fit in one cell."""
+    match row.event.type:
+        case "Corrected":
+            return row.lines
+        case "TermRelisted":
+            return [f"{change} (term {row.event.body['term']})" for change in row.lines[1:]]
+    return ["; ".join(row.lines)]
 
 
 def print_readable_rows(chunks: Iterable[Sequence[ReadableRow]], output: str, follow: bool) -> None:

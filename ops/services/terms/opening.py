@@ -6,8 +6,9 @@ from typing import NamedTuple
 from es.name_validation import find_name_error
 from ops.config.time_zone import today
 from ops.services.errors import InvalidInput
+from ops.text.room_differences import changed_values_in_words
 from ops.text.translations import Translations
-from projections.rooms.domain.catalog import Catalog, Room
+from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.headcount import unseated_people
 from projections.rooms.domain.name_matching import find_similar_term, normalize_name
 from projections.rooms.domain.requested_dates import seats_during
@@ -83,7 +84,7 @@ def _describe_changes(
         old[new_ids.get(room.id, room.id)] = room._replace(parts=tuple(new_ids.get(part, part) for part in room.parts))
     new = {room.id: room for room in catalog.current_rooms}
     kept_names = [name for name in new if name in old]
-    differences = {name: "; ".join(describe_differences(old[name], new[name], translate)) for name in kept_names}
+    differences = {name: "; ".join(changed_values_in_words(old[name], new[name], translate)) for name in kept_names}
     changes = {
         "renamed": [f"{old_id} → {new_id}" for old_id, new_id in new_ids.items()],
         "new": [name for name in new if name not in old],
@@ -98,24 +99,6 @@ def _describe_changes(
 def _occupied_rooms(history: RequestHistory, term: str, new: Catalog, new_ids: Mapping[str, str]) -> Iterator[str]:
     for room, numbers in find_blocked_rooms(history, term, new, new_ids).items():
         yield f"{room}: {', '.join(history.booking_by_number(number).name for number in numbers)}"
-
-
-def describe_differences(old: Room, new: Room, translate: Translations) -> Iterator[str]:
-    def values(room: Room) -> dict[str, object]:
-        return {
-            "lists.holds.type": translate(f"lists.holds.{room.kind}"),
-            "lists.holds.building": room.building,
-            "lists.holds.seats": room.seats or "?",
-            "lists.holds.labels": ", ".join(sorted(room.labels)),
-            "lists.holds.kept_for": ", ".join(owner.faculty for owner in room.kept_for),
-            "terms.parts": ", ".join(room.parts),
-        }
-
-    before = values(old)
-    empty = translate("imports.no_value")
-    for key, after in values(new).items():
-        if after != before[key]:
-            yield f"{translate(key)} {before[key] or empty} → {after or empty}"
 
 
 def _unsuited_classes(

@@ -1,6 +1,7 @@
 """Convert committed events to JSON for `aulario log export`, resolving stored numbers to names."""
 
-from collections.abc import Callable, Iterator
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import lru_cache
 from typing import Any, Final
 
@@ -9,10 +10,11 @@ from es.replication import events as kernel
 from projections.rooms import events
 from projections.rooms.directory.events import FormatLevelRaised, public_fields
 from projections.rooms.directory.format_levels import require_known_level
-from projections.rooms.domain.catalog import PLAIN_FIELDS, Catalog, CatalogRows, Room
+from projections.rooms.domain.catalog import PLAIN_FIELDS, Catalog, CatalogRows, OwningFaculty, Room
 from projections.rooms.domain.meeting_times import hour_texts, week_texts
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import ANY
+from projections.rooms.domain.room_differences import RoomDifference, compare_catalogs
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.term_rules import TermRules
 from projections.rooms.domain.transaction_ids import transaction_id_of
@@ -134,7 +136,8 @@ class EventExporter:
                 )
                 self._name_and_catalog_by_term[record.number] = term, catalog
                 names = {old_catalog.ids[position]: catalog.ids[position] for position in record.renamed}
-                optional_fields = {"renamed": names} if names else {}
+                optional_fields: Body = {"renamed": names} if names else {}
+                optional_fields |= _difference_fields(compare_catalogs(old_catalog, catalog, names))
                 return {
                     "term": term,
                     "catalog_id": record.catalog_id,
@@ -274,6 +277,33 @@ def _room_body(room: Room) -> Body:
     optional_fields = {"labels": list(room.labels), "parts": list(room.parts), "kept_for": kept_for}
     optional_fields = {name: value for name, value in optional_fields.items() if value}
     return dict(zip(Room._fields[:PLAIN_FIELDS], room, strict=False)) | optional_fields
+
+
+def _difference_fields(differences: Iterable[RoomDifference]) -> Body:
+    """Return the fields `changed`, `added` and `removed`, omitting those that are empty."""
+    fields = defaultdict[str, list[Body]](list)
+    for old, new in differences:
+        if old and new:
+            fields["changed"].append({"old": _room_body(old), "new": _room_body(new)})
+        elif new:
+            fields["added"].append(_room_body(new))
+        elif old:
+            fields["removed"].append(_room_body(old))
+    return fields
+
+
+def read_room_differences(body: Mapping[str, Any]) -> list[RoomDifference]:
+    """Return what the exported body of an event says about changed, added and removed rooms."""
+    differences = [RoomDifference(_read_room(each["old"]), _read_room(each["new"])) for each in body.get("changed", ())]
+    differences += [RoomDifference(None, _read_room(room)) for room in body.get("added", ())]
+    differences += [RoomDifference(_read_room(room), None) for room in body.get("removed", ())]
+    return differences
+
+
+def _read_room(body: Body) -> Room:
+    kept_for = tuple(OwningFaculty(**faculty) for faculty in body.get("kept_for", ()))
+    labels, parts = tuple(body.get("labels", ())), tuple(body.get("parts", ()))
+    return Room(body["id"], body["kind"], body["building"], body["seats"], labels, parts, kept_for)
 
 
 def _to_json_types(value: Any) -> Any:

@@ -1,13 +1,15 @@
 """Select the log events that affected a room, the meetings of a date, a faculty, a program or a term."""
 
-from collections.abc import Iterator
+from collections.abc import Container, Iterator, Sequence
 from datetime import date
 from functools import cache, cached_property
 
 from es.name_validation import fold_for_search
+from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import is_weekly
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.room_differences import RoomDifference, compare_catalogs
 from projections.rooms.domain.term_calendar import TermCalendar, times_within_term
 from projections.rooms.events import Corrected, TermDated, TermRelisted
 from projections.rooms.history.booking import DISMISSED, Booking, BookingStep
@@ -97,6 +99,21 @@ class EventFilter:
         for step in self._history.logged_steps_at(seq) if self._history.event_summary(seq) else ():
             if self._is_candidate(step.after) and self._matches_revision(step) and self._matches_past(step.after):
                 yield step.after.number
+
+    def room_differences(self, term: TermRoomHistory, seq: int) -> Sequence[RoomDifference]:
+        """Return what the room list of event `seq` changed in the matching rooms."""
+        old, new = term.catalog_at(seq - 1), term.catalog_at(seq)
+        differences = compare_catalogs(old, new, term.new_ids_at(seq))
+        if self.room is None:
+            return differences
+        old_rooms = self._select_rooms(term, seq - 1, {each.old for each in differences})
+        new_rooms = self._select_rooms(term, seq, {each.new for each in differences})
+        return [each for each in differences if each.old in old_rooms or each.new in new_rooms]
+
+    def _select_rooms(self, term: TermRoomHistory, seq: int, candidates: Container[Room]) -> set[Room]:
+        """Return the matching rooms among some of those that the term had after event `seq`."""
+        rooms = enumerate(term.catalog_at(seq).rooms)
+        return {room for position, room in rooms if room in candidates and self._matches_room(term, position, seq)}
 
     @cached_property
     def _requests_of_room(self) -> set[int]:
@@ -201,15 +218,8 @@ class EventFilter:
             if old_calendar is not None and calendar is not None:
                 return _has_classes(old_calendar, self._day) != _has_classes(calendar, self._day)
         if event_type == TermRelisted.__name__ and self.room is not None and self._day is None:
-            return self._matches_changed_room(term, seq - 1, seq) or self._matches_changed_room(term, seq, seq - 1)
+            return bool(self.room_differences(term, seq))
         return False
-
-    def _matches_changed_room(self, term: TermRoomHistory, seq: int, other_seq: int) -> bool:
-        """Return whether a matching room is listed after event `seq`, but not identically after `other_seq`."""
-        catalog = term.catalog_at(seq)
-        changed_rooms = set(catalog.current_rooms) - set(term.catalog_at(other_seq).current_rooms)
-        positions = (position for position, room in enumerate(catalog.rooms) if room in changed_rooms)
-        return any(self._matches_room(term, position, seq) for position in positions)
 
     def _matches_closure(self, term: TermRoomHistory, seq: int) -> bool:
         return any(
@@ -221,7 +231,9 @@ class EventFilter:
 
     def _matches_room(self, term: TermRoomHistory, position: int, seq: int) -> bool:
         """Return whether the room that had a position after event `seq` shares space with the selected room."""
-        return self.room is None or not self._parts_by_term[term.name].isdisjoint(term.latest_part_ids(position, seq))
+        if self.room is None:
+            return True
+        return not term.latest_part_ids(position, seq).isdisjoint(self._parts_by_term.get(term.name, ()))
 
     def _times_include_day(self, term: str, times: Times, skips_breaks: bool) -> bool:
         calendar = self._history.terms[term].calendar_at(self._history.seq)

@@ -107,7 +107,7 @@ def test_filtered_events_are_those_of_the_full_export(log):
         ("--kind access --person olga", ["revoked: A1|no longer needed"]),
         (
             "--room Turing --term 2027-1 --kind terms",
-            ["A1 is closed", "A3 instead of A1", "catalog of term 2027-1 was replaced"],
+            ["A1 is closed", "A3 instead of A1", "renamed to Turing"],
         ),
         ("--since 2030-09-09 --until 2030-09-11", ["Term 2030-2 was closed"]),
         ("--faculty 2 --term 2028-1 --kind corrected", ["A1 instead of A2"]),

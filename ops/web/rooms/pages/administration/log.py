@@ -24,6 +24,7 @@ from ops.text.events import (
 from ops.text.meeting_times import hours_in_words
 from ops.text.output_formats import XLSX
 from ops.text.placements import closure_updates_in_words
+from ops.text.room_differences import difference_in_words
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
 from ops.web.actions.commands import operator_principal
@@ -38,6 +39,10 @@ from ops.web.sessions import current_user, signed_in_user
 from ops.web.views.downloads import table_download_response
 from ops.web.views.faculty_order import ordered_faculties
 from ops.web.views.room_map import MapBuilding, RoomMap, RoomMapBuilder, group_rooms_by_building
+from projections.rooms.domain.room_differences import RoomDifference
+from projections.rooms.events import TermRelisted
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.event_filter import EventFilter
 from projections.rooms.queries.event_log import LogEvent
 from projections.rooms.queries.import_changes import import_of_event
 from projections.rooms.queries.import_summaries import find_import_start, summarize_import
@@ -51,8 +56,10 @@ PATH: Final = "/registro"
 DENIED: Final = "Denied"
 EVENTS: Final = 25
 """The number of events per page."""
-REQUESTS_NAMED: Final = 3
-"""The number of requests whose changes a row of the list describes."""
+CHANGES_NAMED: Final = 3
+"""The number of requests or rooms whose changes a row of the list describes."""
+ROOMS_SHOWN: Final = 12
+"""The number of changed rooms that the selected event shows before the reader asks for the others."""
 
 MOVES_HEADS: Final = (
     "request.program",
@@ -78,6 +85,7 @@ class RoomsAtEvent(NamedTuple):
     - `changed_rooms`: the ids of the rooms that the event changed
     - `changes`: translated descriptions of those changes
     - `has_moves`: whether the event is a correction that moved or released rooms
+    - `further_changes`: the descriptions that are shown only on request
     """
 
     described_event: DescribedEvent
@@ -87,6 +95,7 @@ class RoomsAtEvent(NamedTuple):
     changed_rooms: Collection[str]
     changes: Sequence[str]
     has_moves: bool = False
+    further_changes: Sequence[str] = ()
 
 
 def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: LogVerifier) -> Sequence[PageRoute]:
@@ -115,7 +124,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: L
             day_name=filters.day and date_in_words(filters.day, translate, weekday=True),
             older=events[EVENTS - 1].seq if len(events) > EVENTS else None,
             address=filters.url_prefix(PATH),
-            after=await _room_map_at_event(seq, follower, map_builder, reader, translate) if seq else None,
+            after=await _room_map_at_event(seq, follower, map_builder, filters, reader, translate) if seq else None,
             proof=verifier.worst_result(),
             is_proving=verifier.is_verifying,
             verify_command=_format_verify_command(verifier),
@@ -187,7 +196,7 @@ def _event_list_row(
     history = follower.history
     logged = filters.imports.get(event.seq) or filters.undone_imports.get(event.seq)
     if logged is None:
-        return build_event_row(event, history, filters.selection.subject, translate, REQUESTS_NAMED, reader)
+        return build_event_row(event, history, filters.selection.subject, translate, CHANGES_NAMED, reader)
     summary = summarize_import(history, logged)
     key = "log.imported" if event.seq in filters.imports else "log.import_undone"
     lines = [translate(key, term=summary.term, result=import_result_in_words(summary, translate))]
@@ -205,7 +214,12 @@ def _format_verify_command(verifier: LogVerifier) -> str | None:
 
 
 async def _room_map_at_event(
-    seq: int, follower: LogFollower, map_builder: RoomMapBuilder, reader: Reader, translate: Translations
+    seq: int,
+    follower: LogFollower,
+    map_builder: RoomMapBuilder,
+    filters: LogFilters,
+    reader: Reader,
+    translate: Translations,
 ) -> RoomsAtEvent:
     event = follower.log.event(seq)
     assert event is not None, "the caller validated the event number"
@@ -215,6 +229,19 @@ async def _room_map_at_event(
     if term is None:
         return RoomsAtEvent(described, digest, None, (), (), ())
     room_map = map_builder.get_room_map(term, seq)
+    if event.type == TermRelisted.__name__:
+        buildings = group_rooms_by_building(room_map, translate)
+        differences = _differences_of_room_list(follower.history, filters, term, seq)
+        lines = [difference_in_words(difference, translate) for difference in differences]
+        return RoomsAtEvent(
+            described,
+            digest,
+            term,
+            buildings,
+            changed_rooms={difference.new.id for difference in differences if difference.new},
+            changes=lines[:ROOMS_SHOWN],
+            further_changes=lines[ROOMS_SHOWN:],
+        )
     changed_rooms, sentences = _room_state_changes(follower, room_map, seq, translate)
 
     history = follower.history
@@ -247,6 +274,15 @@ async def _room_map_at_event(
         changes=sentences,
         has_moves=bool(moves),
     )
+
+
+def _differences_of_room_list(
+    history: RequestHistory, filters: LogFilters, term: str, seq: int
+) -> Sequence[RoomDifference]:
+    """Return everything that a list changed, beginning with the room that the reader has filtered by."""
+    # The filter is built anew, because the history may have changed while the page waited for the event's hash.
+    selected = EventFilter(history, room=filters.room).room_differences(history.terms[term], seq)
+    return list(dict.fromkeys((*selected, *EventFilter(history).room_differences(history.terms[term], seq))))
 
 
 def _room_state_changes(

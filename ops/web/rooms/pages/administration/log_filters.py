@@ -22,7 +22,8 @@ FIELDS: Final = ("aula", "fecha", "registrado", "tipo", "facultad", "persona", "
 _FIELD_OF_CRITERION: Final = {
     "person": "persona", "room": "aula", "program": "programa", "day": "fecha", "import_id": "importacion",
 }  # fmt: skip
-_HIDDEN_TYPES: Final = frozenset((*KINDS["names"], *KINDS["imports"], *KINDS["cluster"])) - {"FacultiesAdded"}
+_MINOR_TYPES: Final = ("CatalogAdopted", *KINDS["names"], *KINDS["imports"], *KINDS["cluster"])
+_HIDDEN_TYPES: Final = frozenset(_MINOR_TYPES) - {"FacultiesAdded"}
 
 
 class LogFilters:
