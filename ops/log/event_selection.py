@@ -2,9 +2,7 @@
 
 import re
 from collections.abc import Collection, Iterator
-from functools import cached_property
 
-from es.name_validation import fold_for_search
 from ops.log.event_criteria import KINDS, EventCriteria
 from ops.text.translations import Translations
 from projections.rooms.history.store import RequestHistory
@@ -23,7 +21,7 @@ class EventSelection:
         self.room_names = list(dict.fromkeys(name for term in terms for name in (*term.catalog.ids, *term.former)))
         self.subject = EventFilter(
             history,
-            room=criteria.room and self._exact_room_name(criteria.room),
+            room=criteria.room,
             day=criteria.day,
             faculty_id=criteria.faculty_id,
             program=criteria.program,
@@ -38,7 +36,7 @@ class EventSelection:
         history, criteria, errors = self.history, self._criteria, {}
         if criteria.person is not None and not self._spellings:
             errors["person"] = translate("log.no_person", name=criteria.person[:60])
-        if criteria.room is not None and self.subject.room not in self._logged_room_names:
+        if criteria.room is not None and self.subject.found_room is None:
             errors["room"] = translate("log.no_room", room=criteria.room[:60])
         if criteria.program is not None and not any(history.search(self.subject.matches_program)):
             errors["program"] = translate("log.no_program", name=criteria.program[:60])
@@ -84,20 +82,3 @@ class EventSelection:
         if (summary := self.history.event_summary(seq)) and summary.type == "ImportStarted":
             return str(dict(summary.body)["import_id"])
         return import_of_event(self.history, seq)
-
-    @cached_property
-    def _logged_room_names(self) -> set[str]:
-        """Unlike `room_names`, this includes the rooms that an unused term dropped with its earlier lists."""
-        names = set[str]()
-        for term in self.history.terms.values():
-            for seq in (term.opened_seq, *term.catalog_change_seqs):
-                names.update(term.catalog_at(seq).ids)
-        return names
-
-    def _exact_room_name(self, text: str) -> str:
-        """Correct the case and accents of a room's name, unless that would be ambiguous."""
-        for names in (self.room_names, self._logged_room_names):
-            similar_names = [name for name in names if fold_for_search(name) == fold_for_search(text)]
-            if len(similar_names) == 1:
-                return similar_names[0]
-        return text

@@ -14,6 +14,7 @@ from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import CONFIRMED, Allocation, AllocationChange, AllocationHistory
 from projections.rooms.queries.people import events_of_person, requests_of_events
 from projections.rooms.queries.requests import contains_text
+from projections.rooms.queries.room_lookup import find_room
 
 
 def require_term(term: str, terms: Collection[str]) -> None:
@@ -57,8 +58,7 @@ class AllocationFilter(NamedTuple):
         """
         if self.term is not None:
             require_term(self.term, history.terms)
-        terms = history.terms.values()
-        if self.room is not None and terms and all(term.position_of(self.room) is None for term in terms):
+        if self.room is not None and history.terms and not self._replace(term=None)._rooms_by_term(history):
             raise OperationError(f"there is no room {self.room} in any term up to this point", USAGE)
         is_name = self.program is not None and not self.program.isdecimal()
         newest_first = chain.from_iterable(map(AllocationHistory(history).allocations_in, reversed(history.terms)))
@@ -76,13 +76,13 @@ class AllocationFilter(NamedTuple):
 
     def _select_ignoring_person(self, history: RequestHistory, today: date | None) -> Iterator[Allocation]:
         query = AllocationHistory(history, today)
-        for term in self._selected_terms(history):
+        for term, room in self._rooms_by_term(history).items():
             if not self.include_ended and history.terms[term].closed_seq is not None:
                 continue  # closing a term ends all its allocations
-            if self.include_ended and self.room is not None:
-                yield from filter(self._matches, query.room_history(term, self.room))
+            if self.include_ended and room is not None:
+                yield from filter(self._matches, query.room_history(term, room))
                 continue
-            for allocation in query.allocations_in(term, self.room):
+            for allocation in query.allocations_in(term, room):
                 if (self.include_ended or allocation.state == CONFIRMED) and self._matches(allocation):
                     yield allocation
 
@@ -96,13 +96,20 @@ class AllocationFilter(NamedTuple):
     ) -> Iterator[AllocationChange]:
         query = AllocationHistory(history, today)
         own_events = None if self.person is None else events_of_person(history, self.person)
-        for term in self._selected_terms(history):
-            for change in query.changes(term, since_seq, self.room, every_step=self.lists_every_step):
+        for term, room in self._rooms_by_term(history).items():
+            for change in query.changes(term, since_seq, room, every_step=self.lists_every_step):
                 if (own_events is None or change.changed_seq in own_events) and self._matches(change.allocation):
                     yield change
 
-    def _selected_terms(self, history: RequestHistory) -> list[str]:
-        return list(history.terms) if self.term is None else [self.term]
+    def _rooms_by_term(self, history: RequestHistory) -> dict[str, str | None]:
+        """Return the selected terms that have the selected room, each with its name there or None for all rooms."""
+        terms = list(history.terms) if self.term is None else [self.term]
+        if self.room is None:
+            return dict.fromkeys(terms)
+        room = find_room(history, self.room, self.term)
+        if room is None:
+            return {}
+        return {term: room.name_in(term) for term in terms if room.position_in(history.terms[term]) is not None}
 
     def _matches(self, allocation: Allocation) -> bool:
         is_owner = self.faculty_id in (None, allocation.faculty_id) and self._matches_program(allocation)

@@ -14,10 +14,10 @@ from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import DAYS, format_time_of_day
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.history.records import TermRoomHistory
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.placements import DatedMeeting, PlacementQuery
 from projections.rooms.queries.request_schedules import BookedTimes, limited_closures
+from projections.rooms.queries.room_lookup import find_name_in_term
 from projections.rooms.queries.timetable import (
     Meeting,
     listed_names,
@@ -45,31 +45,34 @@ class UnknownName(LookupError):
 
 
 def resolve_filters(
-    history: RequestHistory, term: str, rooms: Sequence[Room], filters: TimetableFilters
+    history: RequestHistory, term: str, rooms: Sequence[Room], filters: TimetableFilters, seq: int | None = None
 ) -> TimetableFilters:
-    """Return the registered spelling of each name, given the term's rooms. Raises UnknownName."""
+    """Return the registered spelling of each name, given the term's rooms now or after `seq`. Raises UnknownName."""
     single_rooms = [room for room in rooms if not room.parts]
     programs = list(history.programs.values())
     for requirements in history.distinct_requirements(term) if filters.program else ():
         programs += sorted(listed_names(requirements.further_names))
     return TimetableFilters(
-        _resolve_room(history.terms.get(term), filters.room, [room.id for room in rooms]),
-        _resolve_name("building", filters.building, [room.building for room in single_rooms]),
-        _resolve_name("program", filters.program, programs),
+        filters.room and resolve_room(history, term, rooms, filters.room, seq).id,
+        filters.building and _resolve_name("building", filters.building, [room.building for room in single_rooms]),
+        filters.program and _resolve_name("program", filters.program, programs),
     )
 
 
-def _resolve_room(term: TermRoomHistory | None, typed_name: str | None, room_ids: Sequence[str]) -> str | None:
-    if term is None:  # the first request opens it
-        return _resolve_name("room", typed_name, room_ids)
-    # Current names come first, because another room may have taken over a former name.
-    former_names = [name for name in term.former if term.find_latest_id(name) in room_ids]
-    name = _resolve_name("room", typed_name, [*room_ids, *former_names])
-    return name if name is None or name in room_ids else term.find_latest_id(name)
+def resolve_room(history: RequestHistory, term: str, rooms: Sequence[Room], text: str, seq: int | None = None) -> Room:
+    """Return the room with a current or former name among a term's rooms now or after `seq`. Raises UnknownName."""
+    rooms_by_id = {room.id: room for room in rooms}
+    name = find_name_in_term(history, term, text)
+    term_history = history.terms.get(term)  # None until the first request opens the term
+    if term_history and seq is not None and term_history.catalog_at(seq) is not term_history.catalog:
+        ids = enumerate(term_history.catalog_at(seq).ids)
+        earlier_ids = (old_id for position, old_id in ids if term_history.latest_id(position, seq) == name)
+        name = text if text in rooms_by_id else next(earlier_ids, text)
+    return rooms_by_id.get(name) or rooms_by_id[_resolve_name("room", text, list(rooms_by_id))]
 
 
-def _resolve_name(kind: str, typed_name: str | None, names: Sequence[str]) -> str | None:
-    if typed_name is None or typed_name in names:
+def _resolve_name(kind: str, typed_name: str, names: Sequence[str]) -> str:
+    if typed_name in names:
         return typed_name
     match = next((name for name in names if normalize_name(name) == normalize_name(typed_name)), None)
     if match is None:

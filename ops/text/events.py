@@ -74,7 +74,8 @@ def build_event_row(
         return EventRow(event, actor, [headline, *_details_in_words(event, history, translate)], reason)
 
     updates = list(closure_updates(history, event.body["term"], event.seq))
-    updates = [update for update in updates if update.room == subject.room] or updates
+    room = subject.found_room and subject.found_room.name_in(event.body["term"])
+    updates = [update for update in updates if update.room == room] or updates
     changes = list(closure_updates_in_words(updates, translate, with_whole_term=True))
     if subject.term not in (None, event.body["term"]):  # "the whole term" would be read as the selected term
         changes = [f"{change} ({event.body['term']})" for change in changes]

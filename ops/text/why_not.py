@@ -7,6 +7,7 @@ from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations, format_local_date
 from projections.rooms.domain.years import first_day_in_name
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.room_lookup import find_name_in_term
 from projections.rooms.queries.visibility import UNRESTRICTED, Reader
 from projections.rooms.queries.why_not import RoomReason, find_room_reasons
 
@@ -16,6 +17,7 @@ def explain_why_not(
 ) -> list[tuple[RoomReason, str]]:
     """Return each reason with its sentence."""
     booking = reader.view(history.booking_by_number(number, at=number))
+    room = find_name_in_term(history, booking.term.name, room)
     catalog = booking.term.catalog_at(number)
     position = booking.term.position_of(room)
     values = {

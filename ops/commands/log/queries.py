@@ -15,7 +15,9 @@ from ops.log.log_coverage import incomplete_log_warning, is_in_future
 from ops.log.log_point import LogPoint, TimePoint
 from ops.log.log_source import LogSource
 from ops.log.subprocess_reader import call_in_child_process
-from ops.text.formatting import format_timestamp
+from ops.text.formatting import format_timestamp, printable_text
+lazy from ops.text.former_names import rename_in_words
+lazy from ops.text.translations import get_translations
 lazy from projections.rooms.history.store import RequestHistory
 
 
@@ -56,6 +58,11 @@ def print_log_source(source: LogSource, seq: int, ts_us: int | None) -> None:
         with suppress(ValueError, OSError):  # the log is outside the working directory
             path = path.relative_to(Path.cwd())
     echo(f"from the log in {path}, {position}{'; ' if source.note else ''}{source.note}", err=True)
+
+
+def print_note_if_renamed(history: RequestHistory, room: str | None, term: str | None = None) -> None:
+    if room is not None and (note := rename_in_words(history, room, term, get_translations("en"))):
+        echo(f"note: {printable_text(note)}", err=True)
 
 
 def format_log_position(seq: int, ts_us: int) -> str:

@@ -6,7 +6,7 @@ from itertools import batched, chain, islice
 from typing import Any, Final, TypeAlias
 
 from es.codec import Batch
-from ops.commands.log.queries import warn_if_beyond_end
+from ops.commands.log.queries import print_note_if_renamed, warn_if_beyond_end
 from ops.commands.log.replica_tailer import ReplicaTailer
 from ops.commands.terminal.output import print_rows
 from ops.config.time_zone import local_datetime, utc_datetime, zone_name
@@ -39,6 +39,7 @@ def find_matches(source: LogSource, criteria: EventCriteria, limit: int | None, 
     selection = EventSelection(history, criteria)
     if errors := selection.find_errors(get_translations("en")):
         raise OperationError(" ".join(errors.values()), USAGE)
+    print_note_if_renamed(history, criteria.room, criteria.term)
     warn_if_beyond_end(source, criteria.until or criteria.since, start=criteria.until is None)
     with open_log_readonly(source.data_dir) as log:
         after = 0 if criteria.since is None else criteria.since.resolve_seq(log, history.seq, start=True)

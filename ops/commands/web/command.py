@@ -19,6 +19,7 @@ from ops.cluster.listen_address import IpAddress, format_host_and_port, is_expos
 from ops.cluster.sign_in_codes import create_sign_in_code, sign_in_link_command
 from ops.commands.cluster.grants import open_grant_log, open_grant_store, warn_if_not_replicated
 from ops.commands.cluster.listen_option import listen_option
+from ops.commands.log.queries import print_note_if_renamed
 from ops.commands.terminal.options import NAME, directory_option, parent_option
 from ops.commands.terminal.output import output_option, print_rows
 from ops.commands.terminal.wrapping import echo
@@ -204,6 +205,7 @@ def new(room: str | None, building: str | None, program: str | None, directory: 
     name = find_feed_subject(history, kind, text, history.terms)
     if name is None:
         raise OperationError(f"there is no {kind} {text}", USAGE)
+    print_note_if_renamed(history, room)
     feed, path, is_shared = grants.create_feed(kind, name)
     click.echo(f"Created feed {feed.id} for {kind} {printable_text(name)}. Its URL is shown only once:", err=True)
     click.echo(f"{_proxy_url(config) or web_base_url(config)}{path}")

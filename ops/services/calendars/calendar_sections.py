@@ -15,6 +15,7 @@ from projections.rooms.history.columns import CONFIRMED
 from projections.rooms.history.records import TermRoomHistory
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.personal_bookings import personal_bookings, scheduled_among
+from projections.rooms.queries.room_lookup import find_name_in_term, find_room
 from projections.rooms.queries.timetable import program_names
 
 ROOM: Final = "room"
@@ -84,7 +85,7 @@ def select_sections(
     A joined room stands for its parts. A closed term is shown in its final state.
     """
     term_history = history.terms[term]
-    rooms = None if room is None and building is None else select_single_rooms(term_history, room, building)
+    rooms = None if room is None and building is None else select_single_rooms(history, term, room, building)
     sections = tuple(
         _build_calendar_section(booking)
         for booking in bookings_with_meetings(history, term_history, rooms)
@@ -105,12 +106,16 @@ def _select_sections_by_number(history: RequestHistory, term: str, numbers: Coll
     return TermSections(term_history.calendar_at(history.seq), tuple(sections))
 
 
-def select_single_rooms(term: TermRoomHistory, room: str | None, building: str | None = None) -> tuple[str, ...]:
-    candidates = [single.id for single in term.catalog.single_rooms if building in (None, single.building)]
+def select_single_rooms(
+    history: RequestHistory, term: str, room: str | None, building: str | None = None
+) -> tuple[str, ...]:
+    catalog = history.terms[term].catalog
+    candidates = [single.id for single in catalog.single_rooms if building in (None, single.building)]
     if room is None:
         return tuple(candidates)
-    position = term.position_of(room)  # a feed may use a room's former name
-    parts = () if position is None else term.catalog.rooms[position].parts or (term.catalog.ids[position],)
+    found = find_room(history, room, term)  # a subscription keeps the name that the room had
+    position = None if found is None else found.position_in(history.terms[term])
+    parts = () if position is None else catalog.rooms[position].parts or (catalog.ids[position],)
     return tuple(candidate for candidate in candidates if candidate in parts)
 
 
@@ -144,7 +149,10 @@ def terms_shown_in_feeds(history: RequestHistory) -> list[str]:
 
 
 def find_feed_subject(history: RequestHistory, kind: str, text: str, term_names: Iterable[str]) -> str | None:
-    """Return the name of a room or building of these terms, or of a program, ignoring spelling variants."""
+    """Return the name of a room or building of these terms, or of a program, ignoring spelling variants.
+
+    A room's former name gives its name in the last of these terms that lists it.
+    """
     terms = [history.terms[term_name] for term_name in term_names]
     if kind == PROGRAM:
         bookings = (booking for term in terms for booking in bookings_with_meetings(history, term))
@@ -153,6 +161,9 @@ def find_feed_subject(history: RequestHistory, kind: str, text: str, term_names:
         names = {room.id if kind == ROOM else room.building for term in terms for room in term.catalog.current_rooms}
     if text in names:
         return text
+    for term in reversed(terms) if kind == ROOM else ():
+        if (name := find_name_in_term(history, term.name, text)) in names:
+            return name
     return min((term_name for term_name in names if normalize_name(term_name) == normalize_name(text)), default=None)
 
 

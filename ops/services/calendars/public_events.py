@@ -61,7 +61,7 @@ def select_public_events(
 
 
 def _select_room_events(history: RequestHistory, terms: Sequence[str], name: str) -> list[CalendarEvent] | None:
-    rooms_by_term = {term: select_single_rooms(history.terms[term], name) for term in terms}
+    rooms_by_term = {term: select_single_rooms(history, term, name) for term in terms}
     events = []
     for term, rooms in rooms_by_term.items():
         for booking in bookings_with_meetings(history, history.terms[term], rooms):

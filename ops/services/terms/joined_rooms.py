@@ -3,8 +3,9 @@
 from collections.abc import Sequence
 
 from ops.services.terms.later_terms import find_compared_term
-from ops.services.terms.opening import TermRoomList, describe_differences
+from ops.services.terms.opening import TermRoomList
 from ops.services.terms.room_changes import RoomRevision, apply_room_changes, find_room_changes
+from ops.text.room_differences import changed_values_in_words
 from ops.text.translations import Translations
 from projections.rooms.domain.catalog import SEATS_MAX, Catalog, Room
 from projections.rooms.domain.name_matching import find_renamed_rooms, normalize_name
@@ -54,7 +55,7 @@ def with_joined_changes(rooms: TermRoomList, changes: Sequence[RoomRevision]) ->
 
 
 def describe_joined_change(change: RoomRevision, translate: Translations) -> str:
-    return f"{change.new.id}: {', '.join(describe_differences(change.old, change.new, translate))}"
+    return f"{change.new.id}: {', '.join(changed_values_in_words(change.old, change.new, translate))}"
 
 
 def _proposed_seats(joined: Room, parts: Sequence[Room], part_changes: Sequence[RoomRevision]) -> int:

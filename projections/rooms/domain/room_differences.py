@@ -22,13 +22,12 @@ def compare_catalogs(old: Catalog, new: Catalog, new_ids: Mapping[str, str]) -> 
         old_room = unmatched.pop(room.id, None)
         if old_room is None:
             added.append(RoomDifference(None, room))
-        elif old_room != room and _sort_values(old_room) != _sort_values(room):
+        elif old_room != room and _normalize_room(old_room, new_ids) != _normalize_room(room, {}):
             changed.append(RoomDifference(old_room, room))
     return changed + added + [RoomDifference(room, None) for room in unmatched.values()]
 
 
-def _sort_values(room: Room) -> Room:
-    """The order in which a list names features, parts and faculties has no meaning."""
-    return room._replace(
-        labels=tuple(sorted(room.labels)), parts=tuple(sorted(room.parts)), kept_for=tuple(sorted(room.kept_for))
-    )
+def _normalize_room(room: Room, new_ids: Mapping[str, str]) -> Room:
+    """Renaming a part does not change a joined room, and neither does the order of features, parts or faculties."""
+    parts = sorted(new_ids.get(part, part) for part in room.parts)
+    return room._replace(labels=tuple(sorted(room.labels)), parts=tuple(parts), kept_for=tuple(sorted(room.kept_for)))

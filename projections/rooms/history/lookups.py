@@ -278,18 +278,6 @@ class HistoryLookups(RoomOccupants):
             if known[key]:
                 yield self.booking(end)
 
-    def find_room_id(self, name: str) -> str | None:
-        """Return the id of the room with this current or former name. Case and accents matter only between rooms."""
-        terms = self.terms.values()
-        ids = {}
-        for term in terms:
-            for former in term.former:
-                if (position := term.position_of(former)) is not None:
-                    ids[former] = term.catalog.ids[position]
-        ids |= {room: room for term in terms for room in term.catalog.ids}
-        similar_ids = (room for known, room in ids.items() if fold_for_search(known) == fold_for_search(name))
-        return ids.get(name) or next(similar_ids, None)
-
     def find_program_id(self, faculty_id: int, program: str) -> int | None:
         """Return the id of a program that has sent a request, under any name that it used."""
         for owner, program_id, sent_program in self.askers.values:

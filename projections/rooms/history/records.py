@@ -341,10 +341,6 @@ class TermRoomHistory:
         """The sequence numbers of the events that set the term's dates."""
         return [seq for seq, _ in self._calendars]
 
-    def new_ids_at(self, seq: int) -> Mapping[str, str]:
-        """Return the new ids of the rooms that event `seq` renamed, by old id."""
-        return _new_ids(self.catalog_at(seq - 1), self.catalog_at(seq)) if seq in self._rename_seqs else {}
-
     def position_of(self, room: str) -> int | None:
         """Return the catalog position of the room with this current or former name, or None if there is none."""
         ids = self.catalog.ids

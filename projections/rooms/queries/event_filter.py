@@ -17,6 +17,7 @@ from projections.rooms.history.records import TermRoomHistory
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_closures import closure_seqs_between
 from projections.rooms.queries.effects import steps_with_effect
+from projections.rooms.queries.room_lookup import find_room
 from projections.rooms.queries.timetable import program_names
 
 
@@ -48,6 +49,7 @@ class EventFilter:
         self.term = term
         self._history = history
         self.room = room
+        self.found_room = None if room is None else find_room(history, room, term)
         self._day = day
         self._faculty_id = faculty_id
         self._includes_day = cache(self._times_include_day)
@@ -56,13 +58,16 @@ class EventFilter:
         self._parts_by_term: dict[str, set[str]] = {}
         """The latest names of the room's parts, for each term that has ever listed it."""
         for name, term_history in history.terms.items():
-            if room is not None and (parts := term_history.find_latest_part_ids(room)):
+            room_names = self.found_room.names_by_term.get(name, ()) if self.found_room else ()
+            if parts := set[str]().union(*map(term_history.find_latest_part_ids, room_names)):
                 self._parts_by_term[name] = parts
             if term not in (None, name):
                 continue
             calendar = term_history.calendar_at(history.seq)
             if day is None or (calendar is not None and day in calendar):
-                self._room_positions_by_term[name] = _overlapping_positions(term_history, room)
+                self._room_positions_by_term[name] = _overlapping_positions(
+                    term_history, None if room is None else room_names
+                )
 
     def matches(self, seq: int) -> bool:
         history = self._history
@@ -103,14 +108,14 @@ class EventFilter:
     def room_differences(self, term: TermRoomHistory, seq: int) -> Sequence[RoomDifference]:
         """Return what the room list of event `seq` changed in the matching rooms."""
         old, new = term.catalog_at(seq - 1), term.catalog_at(seq)
-        differences = compare_catalogs(old, new, term.new_ids_at(seq))
+        differences = compare_catalogs(old, new, term.renames_at(seq))
         if self.room is None:
             return differences
         old_rooms = self._select_rooms(term, seq - 1, {each.old for each in differences})
         new_rooms = self._select_rooms(term, seq, {each.new for each in differences})
         return [each for each in differences if each.old in old_rooms or each.new in new_rooms]
 
-    def _select_rooms(self, term: TermRoomHistory, seq: int, candidates: Container[Room]) -> set[Room]:
+    def _select_rooms(self, term: TermRoomHistory, seq: int, candidates: Container[Room | None]) -> set[Room]:
         """Return the matching rooms among some of those that the term had after event `seq`."""
         rooms = enumerate(term.catalog_at(seq).rooms)
         return {room for position, room in rooms if room in candidates and self._matches_room(term, position, seq)}
@@ -242,15 +247,14 @@ class EventFilter:
         return times_within_term(calendar, times, skips_breaks).overlaps(calendar.days(self._day, self._day))
 
 
-def _overlapping_positions(term: TermRoomHistory, room: str | None) -> set[int]:
-    """Return the positions of the rooms that share space with `room`, or all positions if it is None."""
+def _overlapping_positions(term: TermRoomHistory, rooms: Sequence[str] | None) -> set[int]:
+    """Return the positions of the rooms that share space with these, or all positions if `rooms` is None."""
     bits = term.catalog.bits
-    if room is None:
+    if rooms is None:
         return set(range(len(bits)))
-    position = term.position_of(room)
-    if position is None:
-        return set()
-    return {position} | {other for other, other_bits in enumerate(bits) if other_bits & bits[position]}
+    positions = [position for position in map(term.position_of, rooms) if position is not None]
+    mask = term.catalog.mask(positions)
+    return {*positions} | {other for other, other_bits in enumerate(bits) if other_bits & mask}
 
 
 def _has_classes(calendar: TermCalendar, day: date) -> bool:

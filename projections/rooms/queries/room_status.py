@@ -16,6 +16,7 @@ from projections.rooms.domain.term_calendar import requested_times
 from projections.rooms.history.records import OccupiedRoom, TermRoomHistory
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.room_changes import RoomChanges
+from projections.rooms.queries.room_lookup import find_room
 from projections.rooms.queries.room_uses import occupant_times, occupants, past_uses, uses_in_other_terms
 from projections.rooms.queries.upcoming import searched_hours, today_if_running, upcoming_times
 
@@ -280,15 +281,16 @@ class RoomStatusQuery:
             else None
         )
 
-    def history(self, room: str) -> Sequence[RoomAssignment]:
+    def history(self, room: str, named_in: str | None = None) -> Sequence[RoomAssignment]:
         """Return every request that was assigned this room, a part of it or a joined room containing it, in log order.
 
-        The room may be named by a former name.
+        The room may be named by a former name, or by its name in the term `named_in`.
         """
         history = self._history
         assignments = set[tuple[int, RoomAssignment]]()
+        found = find_room(history, room, named_in)
         for term in history.terms.values():
-            if (room_position := term.position_of(room)) is None:
+            if found is None or (room_position := found.position_in(term)) is None:
                 continue
             for position, bits in enumerate(term.catalog.bits):
                 if bits & term.catalog.bits[room_position]:

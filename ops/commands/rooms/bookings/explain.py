@@ -9,7 +9,7 @@ import click
 
 from es.name_validation import fold_for_search
 from ops.commands.log.options import log_options
-from ops.commands.log.queries import listed_history
+from ops.commands.log.queries import listed_history, print_note_if_renamed
 from ops.commands.terminal.abbreviations import expand_abbreviated_id
 from ops.commands.terminal.options import NAME
 from ops.commands.terminal.output import output_option, print_json, print_table
@@ -48,6 +48,7 @@ from projections.rooms.queries.request_schedules import (
     schedule_of_booking,
 )
 from projections.rooms.queries.requests import RequestLifecycle, RequestQuery
+from projections.rooms.queries.room_lookup import FoundRoom, find_room
 from projections.rooms.queries.room_status import CLOSED, SHARED, RoomStatusQuery
 from projections.rooms.queries.shortfalls import Shortfall, shortfall_of
 from projections.rooms.queries.timetable import is_listed_under
@@ -103,10 +104,10 @@ def explain(what: str, cluster: ClusterOptions, why_not: str | None, output: str
       aulario explain 0b0e6f5c-6f0e-4a86-9d0c-0c8f6a3a1f52 -o json
     """
     history = listed_history(cluster)
-    other_room = None if why_not is None else history.find_room_id(why_not)
-    if why_not is not None and other_room is None:
+    if why_not is not None and find_room(history, why_not) is None:
         raise OperationError(f"no room is called {why_not!r}; `aulario room list` shows the names", USAGE)
-    explanations = _find_and_explain(history, what, viewed_day(history), other_room)
+    print_note_if_renamed(history, why_not)
+    explanations = _find_and_explain(history, what, viewed_day(history), why_not)
     if output == JSON:
         for explanation in explanations.requests:
             print_json(_explanation_json_fields(explanation))
@@ -131,13 +132,14 @@ def _find_and_explain(history: RequestHistory, search_text: str, today: date, ot
     requests = RequestQuery(history)
     lifecycles = sorted(requests.find_by_id(search_text, today), reverse=True)
     room_status = None
-    if not lifecycles and (room := history.find_room_id(search_text)) is not None:
-        tenures = RoomStatusQuery(history).history(room)
+    if not lifecycles and (room := _find_existing_room(history, search_text)) is not None:
+        print_note_if_renamed(history, search_text)
+        tenures = RoomStatusQuery(history).history(search_text)
         occupants = (requests.lifecycle_of(tenure.request, today) for tenure in reversed(tenures))
         lifecycles = [lifecycle for lifecycle in occupants if lifecycle is not None]
         state = _describe_room_state(history, room, today, was_allocated=bool(lifecycles))
         notes = _describe_closures(history, room, today) + _describe_faculty_restriction(history, room)
-        room_status = f"{printable_text(room)} {state}.{notes}"
+        room_status = f"{printable_text(room.name)} {state}.{notes}"
     elif not lifecycles:
         name = fold_for_search(search_text)
         lifecycles = [
@@ -167,18 +169,24 @@ def _find_and_explain(history: RequestHistory, search_text: str, today: date, ot
     return Explanations(explained, len(lifecycles[SHOWN_MAX:]), room_status)
 
 
+def _find_existing_room(history: RequestHistory, name: str) -> FoundRoom | None:
+    """A term without bookings forgets a room that it removes, so nothing is left to explain."""
+    room = find_room(history, name)
+    return room if room and any(room.position_in(term) is not None for term in history.terms.values()) else None
+
+
 def _has_detail_containing(lifecycle: RequestLifecycle, search_text: str) -> bool:
     return any(fold_for_search(search_text) in fold_for_search(text) for text in lifecycle.details.values())
 
 
-def _describe_room_state(history: RequestHistory, room: str, today: date, *, was_allocated: bool) -> str:
+def _describe_room_state(history: RequestHistory, room: FoundRoom, today: date, *, was_allocated: bool) -> str:
     """Describe a room's state in the open terms as the end of a sentence, such as "is free"."""
     status = RoomStatusQuery(history)
     states = set[str]()
     closed_in = list[str]()
     term_of_booking: dict[BookedTimes, str] = {}
     for term in history.terms.values():
-        if term.closed_seq is None and (position := term.position_of(room)) is not None:
+        if term.closed_seq is None and (position := room.position_in(term)) is not None:
             part_ids = term.catalog.rooms[position].parts or (term.catalog.ids[position],)
             term_states = {state.state for state in status.rooms(term.name, today=today) if state.room.id in part_ids}
             states |= term_states
@@ -224,11 +232,11 @@ def _describe_bookings(history: RequestHistory, term_of_booking: Mapping[BookedT
     return f"is used by {'; '.join(descriptions)}" if is_shared else " and ".join(descriptions)
 
 
-def _describe_closures(history: RequestHistory, room: str, today: date) -> str:
+def _describe_closures(history: RequestHistory, room: FoundRoom, today: date) -> str:
     """Return a sentence for each limited closure of a room or its parts in an open term."""
     closures = []
     for term in history.terms.values():
-        if term.closed_seq is None and (position := term.position_of(room)) is not None:
+        if term.closed_seq is None and (position := room.position_in(term)) is not None:
             part_ids = term.catalog.rooms[position].parts or (term.catalog.ids[position],)
             closures += [
                 closure
@@ -240,14 +248,14 @@ def _describe_closures(history: RequestHistory, room: str, today: date) -> str:
     )
 
 
-def _describe_faculty_restriction(history: RequestHistory, room: str) -> str:
+def _describe_faculty_restriction(history: RequestHistory, room: FoundRoom) -> str:
     """Return a sentence naming the faculties that a room is reserved for in open terms, or an empty string."""
-    catalogs = [term.catalog for term in history.terms.values() if term.closed_seq is None]
+    open_terms = [term for term in history.terms.values() if term.closed_seq is None]
     kept_for = {
         str(faculty): None
-        for catalog in catalogs
-        for offered_room in catalog.current_rooms
-        if offered_room.id == room
+        for term in open_terms
+        for offered_room in term.catalog.current_rooms
+        if offered_room.id == room.name_in(term.name)
         for faculty in offered_room.kept_for
     }
     return f" It is kept for {printable_text(', '.join(kept_for))}." if kept_for else ""

@@ -1,7 +1,6 @@
 """`aulario room week`: show the weekly timetable of a room, building or program."""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import suppress
 from datetime import date, datetime, timedelta
 from functools import update_wrapper
 from operator import itemgetter
@@ -11,7 +10,7 @@ from typing import Any
 import click
 
 from ops.commands.log.options import LOG_DIRECTORY, at_option, log_options
-from ops.commands.log.queries import listed_history
+from ops.commands.log.queries import listed_history, print_note_if_renamed
 from ops.commands.rooms.options.default_term import default_term, find_config_for_log, term_option
 from ops.commands.rooms.options.viewed_day import whole_term_option
 from ops.commands.terminal.listing import print_compact_table
@@ -132,12 +131,14 @@ def week(
     if on is not None:
         day = on.date()
         filters_by_term = _resolve_filters_by_term(history, _terms_of_day(history, cluster, term, day), filters)
+        print_note_if_renamed(history, room, next(iter(filters_by_term)))
         rows = _day_meeting_rows(history, filters_by_term, day)
         notes = _day_closure_notes(history, filters_by_term, filters, day)
         _print_week(rows, notes, output, ("date", "term", *COLUMNS))
         return
     term_name = default_term(cluster, history) if term is None else term
     rows, notes = _week_rows_and_notes(history, term_name, filters, None if whole_term else viewed_day(history, at))
+    print_note_if_renamed(history, room, term_name)
     _print_week(rows, notes, output, COLUMNS)
 
 
@@ -172,9 +173,7 @@ def _build_calendar_file(
     history = listed_history(cluster, log_point)
     term_name = default_term(cluster, history) if term is None else term
     require_term(term_name, history.terms)
-    with suppress(UnknownName):  # the loop reports it
-        rooms = history.terms[term_name].catalog.current_rooms
-        filters["room"] = resolve_filters(history, term_name, rooms, TimetableFilters(filters["room"], None, None)).room
+    print_note_if_renamed(history, filters["room"], term_name)
     names = {}
     for kind, name in filters.items():
         names[kind] = name and find_feed_subject(history, kind, name, [term_name])

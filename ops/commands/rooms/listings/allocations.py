@@ -5,7 +5,7 @@ from typing import Any
 import click
 
 from ops.commands.log.options import at_option, log_options
-from ops.commands.log.queries import listed_history
+from ops.commands.log.queries import listed_history, print_note_if_renamed
 from ops.commands.rooms.listings.allocation_output import format_time_cell, print_allocations, print_records
 from ops.commands.rooms.options.allocation_filter import add_filter_options
 from ops.commands.rooms.options.known_faculty import require_known_faculty
@@ -88,6 +88,7 @@ def allocations(
     history = listed_history(cluster, at)
     require_known_faculty(selected.faculty_id, cluster, history)
     selected.check(history)
+    print_note_if_renamed(history, selected.room, selected.term)
     if into.path is None:
         print_allocations(history, selected, output, selected.first_day_to_show(history, at))
     else:

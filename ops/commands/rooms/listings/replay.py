@@ -21,6 +21,7 @@ from ops.commands.log.queries import (
     format_log_position,
     open_log_source,
     print_log_source,
+    print_note_if_renamed,
     warn_if_beyond_end,
 )
 from ops.commands.rooms.listings.allocation_output import print_allocations, print_changes, print_notes_on_closed_terms
@@ -123,6 +124,7 @@ def replay(
         history.zone = initial_zone()
         require_known_faculty(selected.faculty_id, cluster, history)
         selected.check(history, "in the terms that --quick checks" if quick else "up to this point")
+        print_note_if_renamed(history, selected.room, selected.term)
         print_log_source(source, history.seq, history.ts_us(history.seq) if history.seq else None)
         if at is not None:
             warn_if_beyond_end(source, at)

@@ -60,7 +60,7 @@ def resolve_filter_names(
 ) -> TimetableFilters:
     """Return the registered spelling of each name. Raises a 404, because an empty result would hide a typo."""
     try:
-        return resolve_filters(api.history, term.name, term.rooms, TimetableFilters(room, building, program))
+        return resolve_filters(api.history, term.name, term.rooms, TimetableFilters(room, building, program), term.seq)
     except UnknownName as error:
         raise not_found_error(error.kind, error.name) from None
 

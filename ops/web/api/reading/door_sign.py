@@ -2,6 +2,7 @@
 
 import datetime as dt
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from itertools import chain
 from typing import Annotated, Final, NamedTuple
 
@@ -9,6 +10,7 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 
 from ops.config import time_zone
 from ops.services.json_types import Input
+from ops.services.timetable import UnknownName, resolve_room
 from ops.web.api.endpoints import Endpoint, Name
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import invalid_field_error, not_found_error
@@ -16,7 +18,6 @@ from ops.web.api.reading.common_parameters import DisplayName, TermState, select
 from ops.web.views.booking_limits import terms_being_prepared
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import SLOT_MINUTES
-from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.term_calendar import YEARS
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.placements import DatedMeeting, PlacementQuery
@@ -148,8 +149,8 @@ async def _find_room_in_terms(
     rooms: dict[str, tuple[TermState, Room]] = {}
     for name in dict.fromkeys(term_names):
         term = await select_term(api, name)
-        if room := _find_room(term, room_name):
-            rooms[name] = term, room
+        with suppress(UnknownName):
+            rooms[name] = term, resolve_room(api.history, name, term.rooms, room_name)
     if not rooms:
         raise not_found_error("room", room_name)
     return rooms
@@ -184,13 +185,6 @@ def _build_day_meeting(history: RequestHistory, term: str, meeting: DatedMeeting
         title=requirements.title or None,
         display_name=section.name,
     )
-
-
-def _find_room(term: TermState, text: str) -> Room | None:
-    """Return a single or joined room by its id, however it is spelled."""
-    key = normalize_name(text)
-    match = next((room for room in term.rooms if room.id == text), None)
-    return match or next((room for room in term.rooms if normalize_name(room.id) == key), None)
 
 
 ENDPOINTS: Final = (Endpoint("GET", "/day", get_day, errors=(404,), allows_visitors=True),)

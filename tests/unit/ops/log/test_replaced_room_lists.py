@@ -15,6 +15,7 @@ from projections.rooms.commands import Change, CorrectPlacements, OpenTerm
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_closures import closures_on
 from projections.rooms.queries.event_log import EventLogReader
+from projections.rooms.queries.room_lookup import find_room
 from projections.rooms.queries.undo import UndoRefused, inverse_of
 from tests.unit.ops.log.year_campus import ASH, ELM, HALL, OAK, OPERATOR, YEAR, Campus
 
@@ -97,7 +98,9 @@ def test_room_renamed_before_a_new_list(campus, read, rooms, room_id):
     replace_rooms(campus, "Summer", *reversed(rooms))
     assert search(read(), room="Fir") == search(read(), room="Curie") == {closed: "Curie", reopened: "Curie"}
     assert search(read(), room="Elm") == search(read(), room="Ash") == {}
-    assert read().find_room_id("Fir") == room_id
+    history = read()
+    position = find_room(history, "Fir").position_in(history.terms["Summer"])
+    assert (None if position is None else history.terms["Summer"].catalog.ids[position]) == room_id
 
 
 @pytest.mark.parametrize("classrooms", [1, 9], ids=["booked", "denied"])

@@ -10,7 +10,7 @@ from projections.rooms.commands import OpenTerm
 from projections.rooms.domain.catalog import OwningFaculty, Room
 from projections.rooms.history.export import EventExporter
 from projections.rooms.history.store import RequestHistory
-from tests.unit.ops.log.year_campus import ASH, ELM, OAK, OPERATOR, Campus
+from tests.unit.ops.log.year_campus import ASH, ELM, HALL, OAK, OPERATOR, Campus
 from tests.unit.ops.web.dated_site import Site, listed_events
 from tests.unit.ops.web.dated_site import set_clock as set_clock
 
@@ -65,6 +65,14 @@ def test_order_of_rooms_and_features_is_no_change():
     first = "Oak: features none → a, b (term Fall)"
     assert describe_lists(campus) == [first, "No room changed. (term Fall)"]
     assert describe_lists(campus, "Oak") == [first]
+
+
+def test_renaming_a_part_does_not_change_its_neighbor(campus):
+    campus.close("Spring")
+    rooms = ASH, ELM, OAK._replace(id="Curie"), HALL._replace(parts=("Curie", "Elm"))
+    campus.send(OpenTerm, "Spring", rooms, OPERATOR, (("Oak", "Curie"),))
+    assert describe_lists(campus, "Elm") == []
+    assert describe_lists(campus, "Hall") == ["Oak was renamed to Curie (term Spring)"]
 
 
 def test_export_has_the_old_and_new_rooms(campus):

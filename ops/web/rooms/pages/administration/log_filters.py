@@ -10,12 +10,14 @@ from urllib.parse import urlencode
 from ops.config.time_zone import local_datetime
 from ops.log.event_criteria import KINDS, EventCriteria
 from ops.log.event_selection import EventSelection
+from ops.text.former_names import rename_in_words
 from ops.text.translations import Translations
 from projections.rooms.domain.term_calendar import InvalidDates, parse_date
 from projections.rooms.history.booking import BookingStep
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.event_log import EventLogReader, LogEvent
 from projections.rooms.queries.import_summaries import list_imports
+from projections.rooms.queries.overview import terms_on
 from projections.rooms.queries.people import known_people
 
 FIELDS: Final = ("aula", "fecha", "registrado", "tipo", "facultad", "persona", "programa", "importacion", "pasadas")
@@ -49,7 +51,7 @@ class LogFilters:
         self.selection = EventSelection(history, criteria)
         for criterion, message in self.selection.find_errors(translate).items():
             self.errors[_FIELD_OF_CRITERION[criterion]] = message
-        self.room = self.selection.subject.room
+        self.rename_note = rename_in_words(history, criteria.room, None, translate)
         self.people = known_people(history)
         # A filter for a subject, type or import asks for single bookings, so imports are not summarized then.
         is_summarized = not (self.selection.subject.has_conditions or criteria.kind or criteria.import_id)
@@ -72,6 +74,17 @@ class LogFilters:
         reader = EventLogReader(self._history)
         events = map(reader.event, islice(shown_seqs, limit))
         return [event for event in events if event]
+
+    def room_name_on_day(self) -> str | None:
+        """Return the selected room's name in the schedule of the selected date, or None if that lacks the room."""
+        room = self.selection.subject.found_room
+        if room is None or self.day is None:
+            return None
+        for term in terms_on(self._history, self.day, None, with_closed=True, with_years=True):
+            name = room.name_in(term)
+            if any(listed.id == name for listed in self._history.terms[term].catalog.current_rooms):
+                return name
+        return None
 
     def import_choices(self) -> Iterator[tuple[str, BookingStep]]:
         """Yield each import's id and first step, newest first."""

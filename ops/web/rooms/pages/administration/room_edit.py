@@ -30,6 +30,7 @@ from ops.web.server import render_template, translations_for
 from ops.web.views.date_fields import parse_date_or_none
 from ops.web.views.links import url_with_query
 from projections.rooms.domain.catalog import SEATS_MAX, Room
+from projections.rooms.queries.room_lookup import find_name_in_term
 from projections.rooms.queries.years import is_year
 
 
@@ -38,7 +39,8 @@ def build_routes(config: ClusterConfig, follower: LogFollower, pending_lists: Pe
 
     def requested_room(request: Request) -> tuple[str, Room]:
         term = request.query_params.get("periodo", "")
-        room = find_editable_room(history, term, request.query_params.get("aula", ""))
+        name = find_name_in_term(history, term, request.query_params.get("aula", ""))
+        room = find_editable_room(history, term, name)
         if room is None:
             raise HTTPException(404, translations_for(request)("room_edit.not_found"))
         return term, room

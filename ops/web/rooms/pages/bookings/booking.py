@@ -50,6 +50,7 @@ from projections.rooms.domain.years import first_day_in_name
 from projections.rooms.history.booking import Booking
 from projections.rooms.queries.availability import Availability
 from projections.rooms.queries.overview import nearest_day
+from projections.rooms.queries.room_lookup import find_name_in_term
 from projections.rooms.queries.years import is_year, open_years
 
 WAITING: Final = f"{BOOKING_PATH}/espera"
@@ -174,6 +175,7 @@ def build_routes(
             return ask_for_dates(request, values, term)
         if not values["id"]:
             # The URL carries the transaction id, so submitting twice creates only one booking.
+            values["aula"] = find_name_in_term(history, term, values["aula"])  # a link may have a former name
             values["facultad"] = values["facultad"] or last_faculty(request, values, term)
             details = details_to_repeat(request)
             values["nota"] = values["nota"] or details.get("note", "")

@@ -51,6 +51,7 @@ from projections.rooms.queries.clashes import clashes_of_booking
 from projections.rooms.queries.effects import effects_of_event
 from projections.rooms.queries.explanations import build_explanation
 from projections.rooms.queries.request_schedules import Schedule, past_placements_of, room_ids_of, schedule_of
+from projections.rooms.queries.room_lookup import find_room
 from projections.rooms.queries.shortfalls import remedies_for_lost_room, shortfall_of
 from projections.rooms.queries.visibility import Reader
 
@@ -194,9 +195,9 @@ def _move_context(request: Request, history: RequestHistory, number: int) -> dic
 def _why_not_context(request: Request, history: RequestHistory, number: int) -> dict[str, Any]:
     name = request.query_params.get("otra", "").strip()
     translate = translations_for(request)
-    room = history.find_room_id(name) if name else None
+    room = find_room(history, name) if name else None
     return {
-        "why_not": explain_why_not(history, number, room, translate, signed_in_user(request).reader) if room else (),
+        "why_not": explain_why_not(history, number, name, translate, signed_in_user(request).reader) if room else (),
         "why_not_error": translate("log.no_room", room=name[:60]) if name and not room else None,
     }
 

@@ -16,7 +16,7 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import PlainTextResponse, RedirectResponse, Response
 
-from ops.cluster.grants.model import FEED_PATH, hash_secret
+from ops.cluster.grants.model import FEED_PATH, AccessGrant, hash_secret
 from ops.services.calendars.calendar_sections import (
     BUILDING,
     PROGRAM,
@@ -25,6 +25,7 @@ from ops.services.calendars.calendar_sections import (
     select_sections,
     terms_shown_in_feeds,
 )
+from ops.text.former_names import rename_in_words
 from ops.text.term_labels import term_label
 from ops.web.actions.commands import operator_principal
 from ops.web.actions.page_action import PageAction
@@ -42,6 +43,7 @@ from ops.web.views.feed_cache import MEDIA_TYPE, FeedCache, preload_calendar_lib
 from ops.web.views.room_map import RoomMapBuilder, room_map_for_request
 from projections.rooms.directory.grants import FEED
 from projections.rooms.domain.term_calendar import InvalidDates
+from projections.rooms.queries.room_lookup import find_name_in_term
 lazy from ops.services.calendars.calendar_files import render_dated_calendar, render_weekly_calendar
 
 PATH: Final = "/aulas/calendario"
@@ -84,6 +86,8 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, university:
         room_map = room_map_for_request(request, map_builder)
         params = request.query_params
         names = {kind: params[key] for kind, key in _PARAMETERS.items() if params.get(key)}
+        if ROOM in names:
+            names[ROOM] = find_name_in_term(history, room_map.term, names[ROOM])
         sections = select_sections(history, room_map.term, **names) if room_map.has_begun else TermSections(None, ())
         known_names = {
             ROOM: {cell.room.id for cell in room_map.cells},
@@ -96,10 +100,14 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, university:
         title = " ".join((*names.values(), term_label(room_map.term, translations_for(request))))
         return _Selection(room_map.term, names, sections, title)
 
+    def current_subject(feed: AccessGrant, term: str) -> tuple[str, str]:
+        return feed.subject, find_name_in_term(history, term, feed.name) if feed.subject == ROOM else feed.name
+
     def render_page(request: Request, selection: _Selection, status: int = 200, **values: Any) -> Response:
         is_operator = operator_principal(current_user(request)) is not None
         all_feeds = get_site_context(request).sessions.grants.list_valid_grants(FEED) if is_operator else []
-        feeds = [feed for feed in all_feeds if (feed.subject, feed.name) == selection.feed_subject]
+        feeds = [feed for feed in all_feeds if current_subject(feed, selection.term) == selection.feed_subject]
+        requested_room = request.query_params.get(_PARAMETERS[ROOM])
         defaults = {"error": None, "feed_url": None}
         return render_template(
             request,
@@ -107,6 +115,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, university:
             status,
             selection=selection,
             feeds=feeds,
+            rename_note=rename_in_words(history, requested_room, selection.term, translations_for(request)),
             is_operator=is_operator,
             has_feed_terms=bool(terms_shown_in_feeds(history)),
             **defaults | values,

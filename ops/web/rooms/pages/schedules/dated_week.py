@@ -13,6 +13,7 @@ from starlette.responses import Response
 
 from ops.services.timetable import closure_notes
 from ops.text.dates import date_in_words, date_range_in_words
+from ops.text.former_names import rename_in_words
 from ops.web.actions.room_edit_link import offered_edit_url
 from ops.web.rooms.pages.schedules.search import render_search_page
 from ops.web.server import render_template, translations_for
@@ -36,6 +37,7 @@ from projections.rooms.history.columns import CLOSED, CONFIRMED, HELD
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_schedule import RoomDay
 from projections.rooms.queries.overview import nearest_day
+from projections.rooms.queries.room_lookup import find_room
 
 LANES_MAX: Final = 3
 """With more simultaneous meetings than this, each day is drawn as a list."""
@@ -76,9 +78,13 @@ def render_week_page(
     context = context_on(None)
     timetable = names if kind == SECTION and audience.is_visitor else ()
     status = 200
+    rename_note = ""
     if kind == ROOM:
         classes = None
-        room = _require_room(context, name)
+        room = _require_room(history, context, name)
+        rename_note = rename_in_words(history, name, context.builder_on(context.day, room.id).schedule.term, translate)
+        name = room.id
+        names = (name,)
         term = context.term
         if not context.terms.builder(term).find_room(name):  # the links would lead to a term without the room
             term = context.builder_on(context.day, name).schedule.term
@@ -118,6 +124,7 @@ def render_week_page(
         kind=kind,
         name=name,
         room=room,
+        rename_note=rename_note,
         subject={kind: names},
         classes=classes if kind == SECTION else None,
         timetable=timetable,
@@ -176,11 +183,14 @@ def _home_link(context: ScheduleContext, subject: Mapping[str, Sequence[str]], d
     return HomeLink(translate("schedule.upcoming" if default_day > context.today else "schedule.end_of_term"), url)
 
 
-def _require_room(context: ScheduleContext, name: str) -> Room:
-    room = context.builder_on(context.day, name).find_room(name)
-    if room is None:
-        raise HTTPException(404, context.builder.translate("week.none_such", name=name))
-    return room
+def _require_room(history: RequestHistory, context: ScheduleContext, name: str) -> Room:
+    """Return the room with this name on the page's date, or else the one that has the name at another time."""
+    found = find_room(history, name, context.term)
+    other_names = [] if found is None else [found.name_in(context.schedule.term), found.name]
+    for candidate in filter(None, (name, *other_names)):
+        if room := context.builder_on(context.day, candidate).find_room(candidate):
+            return room
+    raise HTTPException(404, context.builder.translate("week.none_such", name=name))
 
 
 def _room_day(context: ScheduleContext, name: str, day: date) -> RoomDay:

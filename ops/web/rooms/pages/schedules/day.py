@@ -17,6 +17,7 @@ from nodes.config.cluster import ClusterConfig
 from ops.config import time_zone
 from ops.services.imports.permissions import requestable_faculties
 from ops.text.dates import date_in_words
+from ops.text.former_names import rename_in_words
 from ops.text.meeting_times import time_range_in_words
 from ops.web.rooms.pages.administration.first_steps import first_steps
 from ops.web.server import render_template, translations_for
@@ -42,6 +43,7 @@ from projections.rooms.domain.term_rules import OPERATOR_ROLE
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_schedule import RoomDay
 from projections.rooms.queries.overview import nearest_day
+from projections.rooms.queries.room_lookup import find_name_in_term
 from projections.rooms.queries.timetable import DAY_MINUTES
 from projections.rooms.queries.years import is_year
 
@@ -128,6 +130,7 @@ def render_day_page(
         heading=_date_heading(context),
         pause=schedule.calendar.break_on(day) if schedule.calendar else None,
         search=search,
+        rename_note=rename_in_words(history, search.text, schedule.term, translate) if rooms else "",
         free_times=[format_time_input(minutes) for minutes in search.free_interval]
         if search.free_interval
         else ["", ""],
@@ -211,9 +214,11 @@ def _matching_rooms(context: ScheduleContext, search: DayFilter) -> list[Room]:
     """Return the rooms that pass all filters but the free interval. The text may match a room or its meetings."""
     builder, schedule, rooms = context.builder, context.schedule, []
     kinds = builder.translate.table("rooms.kinds")
+    named_room = search.text and find_name_in_term(context.terms.history, schedule.term, search.text)
     for room in filter(search.matches_room, schedule.catalog.current_rooms):
         description = " ".join((room.id, room.building, kinds[room.kind], *room.labels))
-        if fold_for_search(search.text) in fold_for_search(description) or any(
+        is_described = room.id == named_room or fold_for_search(search.text) in fold_for_search(description)
+        if is_described or any(
             map(builder.matches_search, builder.visible_meetings(schedule.room_day(room, context.day).meetings))
         ):
             rooms.append(room)

@@ -27,6 +27,7 @@ from ops.web.views.schedule_context import requested_day, requested_term
 from ops.web.views.timetable_address import requested_subject
 from ops.web.views.versioned_cache import NO_CACHE, VersionedCache
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.room_lookup import find_room
 lazy from ops.services.calendars.calendar_files import render_subscription
 
 _KINDS: Final = {links.ROOM: ROOM, links.PROGRAM: PROGRAM, links.SECTION: SECTION}
@@ -106,4 +107,5 @@ def _was_ever_shown(history: RequestHistory, kind: str, name: str) -> bool:
     if kind != ROOM:
         return was_ever_published(history, name)
     published_terms = filter(history.is_published, history.terms)
-    return any(history.terms[term].position_of(name) is not None for term in published_terms)
+    room = find_room(history, name)
+    return room is not None and any(room.position_in(history.terms[term]) is not None for term in published_terms)

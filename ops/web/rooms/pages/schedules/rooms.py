@@ -13,6 +13,7 @@ from es.name_validation import fold_for_search
 from nodes.config.cluster import ClusterConfig
 from ops.config import time_zone
 from ops.text.dates import date_limits_in_words, meetings_in_words, weekly_hours
+from ops.text.former_names import rename_in_words
 from ops.text.meeting_times import duration_in_words, hours_in_words, prevent_line_breaks
 from ops.text.placements import closure_in_words, closures_in_words
 from ops.text.reasons import translated_reason
@@ -44,12 +45,14 @@ from ops.web.views.week_grid import request_url
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.limits import EXAM_WEEKS_MAX
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, Hours, meetings, slots
+from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.periods import Times
 from projections.rooms.history.booking import Booking
 from projections.rooms.queries.explanations import build_explanation
 from projections.rooms.queries.overview import nearest_day
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.request_schedules import BookedTimes
+from projections.rooms.queries.room_lookup import find_name_in_term
 from projections.rooms.queries.room_status import FREE, SHARED
 
 _MAP_PARAMETERS: Final = ("aula", "cuando", "estado")
@@ -116,10 +119,9 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
     def show_room_map(request: Request) -> Response:
         room_map = room_map_for_request(request, map_builder)
         translate = translations_for(request)
-        search = _parse_room_filter(request)
-        selected_room = request.query_params.get("aula") or (
-            search.words if _find_room_cell(room_map, search.words) else None
-        )
+        search = _parse_room_filter(request, follower, room_map)
+        params = request.query_params
+        selected_room = params.get("aula") or (search.words if _find_room_cell(room_map, search.words) else None)
         detail = _build_room_detail(request, follower, map_builder, room_map, selected_room) if selected_room else None
         closed = PlacementQuery(follower.history, room_map.term).closures() if detail and room_map.has_begun else ()
         buildings = group_rooms_by_building(room_map, translate, search)
@@ -143,6 +145,9 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
             address=f"{term_query_prefix(room_map, map_builder)}{when_query}",
             search_query=_search_query_string(room_map, map_builder, search),
             detail=detail,
+            rename_note=rename_in_words(
+                follower.history, params.get("aula") or params.get("q", "").strip(), room_map.term, translate
+            ),
             book_url=_booking_form_url(map_builder, room_map, detail.cell, search) if detail and may_book else "",
             is_default_view=map_builder.has_only_all_week_requests(room_map.term),
             grid_day=nearest_day(room_map.calendar, time_zone.today()),
@@ -157,7 +162,7 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
     def show_room_table(request: Request) -> Response:
         room_map = room_map_for_request(request, map_builder)
         translate = translations_for(request)
-        search = _parse_room_filter(request)
+        search = _parse_room_filter(request, follower, room_map)
         matching_rooms = _matching_rooms(room_map, group_rooms_by_building(room_map, translate, search))
         headings, rows = _build_room_table(follower, room_map, map_builder.bookings(room_map), translate, search)
         links = {}
@@ -184,7 +189,12 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
         room_map = room_map_for_request(request, map_builder)
         translate = translations_for(request)
         headings, rows = _build_room_table(
-            follower, room_map, map_builder.bookings(room_map), translate, _parse_room_filter(request), is_export=True
+            follower,
+            room_map,
+            map_builder.bookings(room_map),
+            translate,
+            _parse_room_filter(request, follower, room_map),
+            is_export=True,
         )
         return table_download_response(room_map.term, request.url.path, headings, rows)
 
@@ -215,11 +225,15 @@ def _matching_rooms(room_map: RoomMap, buildings: Sequence[MapBuilding]) -> Room
     return room_map._replace(cells=[cell for building in buildings for cell in building.matching_cells])
 
 
-def _parse_room_filter(request: Request) -> RoomFilter:
+def _parse_room_filter(request: Request, follower: LogFollower, room_map: RoomMap) -> RoomFilter:
     params = request.query_params
     seats_text = params.get("puestos", "")
     seats = int(seats_text) if seats_text.isascii() and seats_text.isdecimal() and len(seats_text) < 6 else 0
-    return RoomFilter(params.get("q", "").strip(), seats, params.get("estado", ""), params.get("cuando", "").strip())
+    words = params.get("q", "").strip()
+    name = find_name_in_term(follower.history, room_map.term, words)
+    if normalize_name(name) != normalize_name(words):  # a former name
+        words = name
+    return RoomFilter(words, seats, params.get("estado", ""), params.get("cuando", "").strip())
 
 
 def _build_room_table(
@@ -306,7 +320,7 @@ def _find_room_cell(room_map: RoomMap, name: str) -> RoomCell | None:
 def _build_room_detail(
     request: Request, follower: LogFollower, map_builder: RoomMapBuilder, room_map: RoomMap, name: str
 ) -> RoomDetail:
-    cell = _find_room_cell(room_map, name)
+    cell = _find_room_cell(room_map, find_name_in_term(follower.history, room_map.term, name))
     translate = translations_for(request)
     if cell is None:
         raise HTTPException(404, translate("rooms.no_room", room=name))
@@ -325,7 +339,7 @@ def _build_room_detail(
         occupant,
         reason,
         history=_room_occupant_history(
-            follower, cell.room.id, except_requests={booking.request for booking in by_hour}
+            follower, room_map.term, cell.room.id, except_requests={booking.request for booking in by_hour}
         ),
         hourly_requests=list(_bookings_on_searched_days(follower, by_hour, room_map.hours, translate)),
         groups=groups,
@@ -346,9 +360,11 @@ def _weekly_use(times: Sequence[DatedTimes]) -> tuple[int, int]:
     )
 
 
-def _room_occupant_history(follower: LogFollower, room: str, except_requests: set[int]) -> list[tuple[Booking, bool]]:
+def _room_occupant_history(
+    follower: LogFollower, term: str, room: str, except_requests: set[int]
+) -> list[tuple[Booking, bool]]:
     """Return the requests that have had a room, newest first, each with whether it served as a lab."""
-    tenures = [tenure for tenure in follower.room_status.history(room) if tenure.request not in except_requests]
+    tenures = [tenure for tenure in follower.room_status.history(room, term) if tenure.request not in except_requests]
     return [(follower.history.booking_by_number(tenure.request), tenure.mobile) for tenure in reversed(tenures)]
 
 

@@ -21,6 +21,7 @@ from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.name_matching import name_sort_key, search_key, search_words
 from projections.rooms.history.columns import CLOSED, CONFIRMED, HELD
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.room_lookup import find_former_names
 from projections.rooms.queries.timetable import instructor_names, section_names, titles_of_courses
 
 SCHEDULES_MAX: Final = 60
@@ -55,6 +56,7 @@ def render_search_page(
     """List what matches the text in `q`, or all rooms if there is none.
 
     The whole name of a room, building or instructor leads straight to its schedule. So does any name in `de`.
+    Rooms are also found by their former names.
     A visitor can add each class to the timetable in `grupo`.
     """
     context = schedule_context(request, history, map_builder, audience)
@@ -104,7 +106,15 @@ def _find_results(
     is_class_name = any(found_class.has_phrase for found_class in classes)
     if (exact or len(matches) == 1) and (wants_schedule or not is_class_name):
         return SearchResults(schedule_url((exact or matches)[0]))
+    former_names = _find_former_names(history, context, text)
+    whole_names = [name for name in former_names if search_key(name) == wanted]
+    if len(whole_names) == 1 and not matches and (wants_schedule or not is_class_name):
+        return SearchResults(schedule_url(Subject(ROOM, whole_names[0])))  # that page gives the new name
     found += [subject for subject in subjects if matches_all_words(text, (subject.name, subject.title))]
+    found_rooms = {subject.name for subject in found if subject.kind == ROOM}
+    for room_id, name in {room_id: name for name, room_id in former_names.items()}.items():
+        if room_id not in found_rooms:
+            found.append(Subject(ROOM, room_id, context.builder.translate("former_names.formerly", name=name)))
     schedules = [subject for subject in dict.fromkeys(found) if subject.kind != SECTION]
     links = [(subject, schedule_url(subject)) for subject in schedules[:SCHEDULES_MAX]]
     return SearchResults("", classes, omitted, links, len(schedules) - len(links))
@@ -132,6 +142,13 @@ def _candidate_subjects(history: RequestHistory, context: ScheduleContext, text:
     subjects += _places(context, BUILDING, text)
     subjects += [Subject(INSTRUCTOR, name) for name in sorted(instructors)]
     return subjects
+
+
+def _find_former_names(history: RequestHistory, context: ScheduleContext, text: str) -> dict[str, str]:
+    """Return the former names that contain every word of a text, each with the room's id."""
+    room_ids = find_former_names(history, context.schedule.term) if text else {}
+    words = search_words(text)
+    return {name: room_id for name, room_id in room_ids.items() if all(word in search_key(name) for word in words)}
 
 
 def _places(context: ScheduleContext, kind: str, text: str) -> list[Subject]:

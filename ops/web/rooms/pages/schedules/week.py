@@ -27,6 +27,7 @@ from ops.services.timetable import (
     unplaced_meeting_notes,
 )
 from ops.text.dates import booked_times_in_words
+from ops.text.former_names import rename_in_words
 from ops.text.meeting_times import duration_in_words
 from ops.text.placements import append_date_limits
 from ops.text.room_ranges import abbreviate_room_ids
@@ -59,6 +60,7 @@ from projections.rooms.domain.limits import EXAM_WEEKS_MAX
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.request_schedules import BookedTimes
+from projections.rooms.queries.room_lookup import find_name_in_term
 from projections.rooms.queries.room_status import CLOSED
 from projections.rooms.queries.room_uses import RoomUse, uses_in_other_terms
 from projections.rooms.queries.timetable import (
@@ -128,7 +130,7 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
     def render_typical_week(request: Request, room_map: RoomMap, kind: str) -> Response:
         translate = translations_for(request)
         params = request.query_params
-        name = params[kind]
+        name = find_name_in_term(history, room_map.term, params[kind]) if kind == ROOM else params[kind]
         now = time_zone.now()
         rooms = map_builder.parts_of(room_map.term, name) or (name,)  # a joined room gets a sheet for each part
         cells = [
@@ -148,6 +150,7 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
         common_values: dict[str, Any] = {
             "room_map": room_map,
             "name": name,
+            "rename_note": rename_in_words(history, params.get(ROOM), room_map.term, translate),
             "extent": extent,
             "duration_classes": duration_css_classes,
             "address": _timetable_query_string(room_map, map_builder, kind, name),
@@ -320,6 +323,8 @@ def _build_download_routes(follower: LogFollower, map_builder: RoomMapBuilder) -
         """Return the file name and the meetings for the room, program, building or whole term in the query string."""
         room_map = room_map_for_request(request, map_builder)
         filters = {name: request.query_params.get(name) or None for name in ABOUT}
+        if room := filters[ROOM]:
+            filters[ROOM] = find_name_in_term(follower.history, room_map.term, room)
         meetings = _filtered_meetings(follower.history, room_map, filters)
         known_names = {name for cell in room_map.cells for name in (cell.room.id, cell.room.building)}
         names = [name for name in filters.values() if name is not None]

@@ -129,7 +129,7 @@ def test_explain_room_names_the_current_holder_including_joined_rooms_and_other_
         "J1 belongs to Algebra.",
         "J1+J2 belongs to Algebra.",
         "J2 is free.",
-        "A7 belongs to Biology.",
+        "Z7 belongs to Biology.",
     ]
 
 
