@@ -18,7 +18,6 @@ from ops.services.terms.later_terms import find_compared_term
 from ops.services.terms.lifecycle import should_become_current
 from ops.services.terms.opening import (
     TermRoomList,
-    describe_differences,
     ends_import_undo,
     find_source_term,
     preview_room_list,
@@ -28,6 +27,7 @@ from ops.services.terms.renames import RoomListChange
 from ops.services.terms.term_lists import plan_later_changes
 from ops.services.terms.years import find_year_additions
 from ops.text.diagnostics import diagnostics_in_words
+from ops.text.room_differences import changed_values_in_words
 from ops.text.room_ranges import TO
 from ops.text.term_labels import term_in_sentence, term_label
 from ops.text.translations import Translations
@@ -169,7 +169,7 @@ def _describe_questions(
         joined_changes = pending.edit.joined_changes(history)
         if change := pending.edit.overwritten_change(history):
             overwritten = [f"{change.old.id} → {change.new.id}"] if change.old.id != change.new.id else []
-            overwritten += describe_differences(*change, translate)
+            overwritten += changed_values_in_words(*change, translate)
     return {
         "joined": [describe_joined_change(change, translate) for change in joined_changes],
         "overwritten": overwritten,
