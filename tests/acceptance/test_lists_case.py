@@ -35,7 +35,7 @@ def test_term_open_creates_and_updates_rooms_from_a_list(running: RunningCluster
     path.write_text("Salón;Tipo;Cupo\n25;Aula;30\n27;Aula;many\n")
     assert aulario(*open_command, "--yes").returncode == 1
     path.write_text("Salón;Tipo;Cupo\n25;Aula;30\n27;Aula;30\n")
-    assert aulario(*open_command, "--yes").returncode == 0
+    assert aulario(*open_command, "--not-renamed", "--yes").returncode == 0
     assert rooms(running, term) == {"25": "taken", "27": "free"}
 
 

@@ -25,7 +25,7 @@ ANSWERS = (
 @pytest.fixture
 def system(api, writer, tmp_path):
     (rooms := tmp_path / "rooms.csv").write_text(ROOMS)
-    api.run("term", "open", writer.term, "--rooms", rooms, "--yes")
+    api.run("term", "open", writer.term, "--rooms", rooms, "--not-renamed", "--yes")
     return StudentSystem(writer, tmp_path / "export.csv")
 
 
@@ -163,7 +163,7 @@ def ten_nights(api, tmp_path_factory):
     def run(front_end):
         open_term(api, term := f"nights-{front_end}")
         try:
-            api.run("term", "open", term, "--rooms", rooms, "--yes")
+            api.run("term", "open", term, "--rooms", rooms, "--not-renamed", "--yes")
             return run_ten_nights(StudentSystem(Writer(api, term), rooms.with_name("export.csv")), front_end)
         finally:
             api.run("term", "close", term, "--drop-meetings", "--yes")

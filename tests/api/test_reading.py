@@ -120,16 +120,18 @@ def test_meetings_as_of_an_event_match_the_earlier_response(api, campus):
 
 
 def test_pages_of_meetings_do_not_shift_when_rooms_are_booked_or_renamed(api, term, tmp_path):
-    api.run("term", "open", term, "--rooms", ROOMS, "--yes")
+    # A rename goes to every term that has the room, so this test needs a room of its own.
+    (tmp_path / "rooms.csv").write_text(ROOMS.read_text().replace("A-101", "Old Hall"))
+    api.run("term", "open", term, "--rooms", tmp_path / "rooms.csv", "--yes")
     request = ("request", "--term", term, "--new", "--faculty", 1)
-    api.run(*request, "Optics", 1, 0, "--when", "Tu Th 8-10", "--need", "A-101")
+    api.run(*request, "Optics", 1, 0, "--when", "Tu Th 8-10", "--need", "Old Hall")
     unpaged, first = api.get("/meetings", term=term), api.get("/meetings", term=term, limit=1)
     api.run(*request, "Ethics", 1, 0, "--when", "Mo 8-10")
     (tmp_path / "rooms.csv").write_text(ROOMS.read_text().replace("A-101", "Aula Magna"))
-    api.run("term", "open", term, "--rooms", tmp_path / "rooms.csv", "--yes", "--renamed", "A-101=Aula Magna")
+    api.run("term", "open", term, "--rooms", tmp_path / "rooms.csv", "--yes", "--renamed", "Old Hall=Aula Magna")
     second = api.get(first["next"].removeprefix(f"{api.url}/api"))
     assert (first["meetings"] + second["meetings"], second["next"]) == (unpaged["meetings"], None)
-    assert api.get("/meetings", term=term, as_of=unpaged["seq"], room="A-101")["meetings"] == unpaged["meetings"]
+    assert api.get("/meetings", term=term, as_of=unpaged["seq"], room="Old Hall")["meetings"] == unpaged["meetings"]
     assert api.call("GET", f"/calendar.ics?term={term}").status == 409
     sign = api.get("/day", term=term, room="Aula Magna", date=MONDAY + timedelta(1))
     assert [meeting["program"] for meeting in sign["classes"]] == ["Optics"]

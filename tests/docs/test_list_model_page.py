@@ -54,7 +54,7 @@ def ids():
     """Import the first list, and yield the transaction id of each course."""
     with opened_campus():
         Path("rooms.csv").write_text("Room,Seats\nA-1,40\nA-2,60\nA-3,80\n")
-        run("term", "open", TERM, "--rooms", "rooms.csv", "--yes")
+        run("term", "open", TERM, "--rooms", "rooms.csv", "--not-renamed", "--yes")
         algebra, biology = import_list(FIRST_LIST).rows
         yield {"Algebra": algebra["transaction_id"], "Biology": biology["transaction_id"]}
 

@@ -118,6 +118,8 @@ def test_term_rooms_can_be_imported_from_a_file(visit, browse):
 
     again = browse("/periodos")
     preview_rooms(again, "2030-1", ROOMS.replace("102", "103"))
+    again.select("#renombra-1", "102 se retiró, no cambió de nombre")
+    again.submit()
     assert again.texts(".given li") == ["Un aula nueva103", "Un aula eliminada102"]
 
 

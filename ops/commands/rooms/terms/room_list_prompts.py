@@ -23,6 +23,7 @@ def ask_about_renames(questions: Sequence[RenameQuestion], *, yes: bool) -> list
         options = " ".join(pasteable_option("--renamed", f"{old}={new}") for old, new in likely)
         problem = "nothing was changed, because the file removes a room and adds a similar one"
         remedy = f"if it was renamed, add {options}; if they are different rooms, add --not-renamed"
+        remedy += "; if the file has an outdated name, correct it"
         raise OperationError(printable_text(f"{problem}; {remedy}"), REFUSED)
     if len(questions) > 1:
         for old, new in likely:
