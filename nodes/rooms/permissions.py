@@ -131,7 +131,9 @@ def _why_not_permitted(peer: Principal, request: ServerRequest, faculty_id: int 
         is_own = all(
             str(entry[0]) == peer.name for entry in (*request.changes, *request.amendments, *request.dismisses)
         )
-        if peer.kind == "faculty" and (not is_own or request.closes or request.reopens or request.closures):
+        changes_closures = request.closes or request.reopens or request.closures
+        names_closures = request.vacates or request.lifts or request.restores or request.refills
+        if peer.kind == "faculty" and (not is_own or changes_closures or names_closures):
             return f"the key of faculty {peer.name} may only change its own requests, and may not close or reopen rooms"
         return None
     if peer.kind == "faculty" and str(faculty_id) != peer.name:

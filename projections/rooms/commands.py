@@ -72,6 +72,7 @@ class ReasonCode(StrEnum):
     BOOKING_CHANGED = "BOOKING_CHANGED"
     DATES_CHANGED = "DATES_CHANGED"
     LIST_CHANGED = "LIST_CHANGED"
+    CLOSURES_CHANGED = "CLOSURES_CHANGED"
 
 
 class DetailedReason(str):
@@ -369,6 +370,15 @@ class RoomPeriod(NamedTuple):
     weeks: Weeks = 0
 
 
+class ClosurePart(NamedTuple):
+    """The closure that event `seq` recorded, in these single rooms, during a period. An empty period means always."""
+
+    seq: int
+    rooms: tuple[str, ...]
+    hours: Hours = ()
+    weeks: Weeks = 0
+
+
 class CorrectPlacements(NamedTuple):
     """A `Correct` that can be limited to dates and hours, and can amend requests.
 
@@ -382,7 +392,8 @@ class CorrectPlacements(NamedTuple):
     - `since_minute`: the sender's time of day, in minutes since midnight. Meetings that have ended by then stay too
     - `dismisses`: the faculty id and transaction id of denied requests that no longer need a decision
     - `read_seq`: the position at which the sender read the bookings, or 0. If one has changed since, the command is
-      refused as OVERTAKEN
+      refused as OVERTAKEN. So is a reopening, if the closures of its rooms have changed
+    - `vacates`, `lifts`, `restores`, `refills`: its links to closures, as in `events.Corrected`, from format level 7
     """
 
     transaction_id: str
@@ -404,6 +415,18 @@ class CorrectPlacements(NamedTuple):
     attribution: Attribution | None = None
     since_minute: int = 0
     read_seq: int = 0
+    vacates: tuple[str, ...] = ()
+    lifts: tuple[ClosurePart, ...] = ()
+    restores: tuple[ClosurePart, ...] = ()
+    refills: tuple[str, ...] = ()
+
+    @property
+    def has_closure_links(self) -> bool:
+        return bool(self.vacates or self.lifts or self.restores or self.refills)
+
+    @property
+    def concerns_closures(self) -> bool:
+        return bool(self.closes or self.reopens or self.closures or self.has_closure_links)
 
     @property
     def is_simple_correction(self) -> bool:
@@ -411,7 +434,8 @@ class CorrectPlacements(NamedTuple):
         changes = (PlacementChange(*change).as_simple_change() for change in self.changes)
         is_whole = self.at is None and all(isinstance(change, Change) for change in changes)
         has_days = self.since or self.first or self.last
-        return is_whole and not (has_days or self.amendments or self.allow_unplaced or self.closures or self.dismisses)
+        has_later_fields = self.amendments or self.allow_unplaced or self.closures or self.dismisses
+        return is_whole and not (has_days or has_later_fields or self.has_closure_links)
 
 
 class SetTermDates(NamedTuple):

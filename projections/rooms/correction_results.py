@@ -63,3 +63,14 @@ def closures_after(event: Corrected, catalog: Catalog, current: Callable[[int], 
         room: current(room) | scope if closing_rooms >> room & 1 else current(room) - scope
         for room, scope in closure_scopes(event, catalog).items()
     }
+
+
+def rooms_with_covered_closure(event: Corrected, catalog: Catalog, current: Callable[[int], Times]) -> int:
+    """Return the single rooms in which an event records a closure although they are closed at all its times already.
+
+    The closed parts of a joined room count only if all its parts are closed, because older logs recorded no others.
+    """
+    scope = Times.during(event.at)
+    return catalog.mask(
+        room for room in event.closed if not any(scope - current(part) for part in positions_in(catalog.bits[room]))
+    )

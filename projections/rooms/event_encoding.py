@@ -79,17 +79,20 @@ def correction_event(record: Corrected, actor: str, request_id: str | bytes) -> 
     stored_amendments: tuple[Any, ...] = tuple(amendment.to_stored() for amendment in record.amendments)
     record = record._replace(amendments=stored_amendments)
     event = event_of(record, actor, request_id)
-    if amended_fields & {"needs", "name", "series", "accounts", "assignments"}:
-        return Event(Corrected.__name__, 4, actor, request_id, record)
     if amended_fields:
-        return Event(Corrected.__name__, 3, actor, request_id, record)
+        has_later_fields = amended_fields & {"needs", "name", "series", "accounts", "assignments"}
+        return _in_version_at_least(4 if has_later_fields else 3, event, record)
     by_operator = is_operator(actor)
     is_plain = all(
         len(change) == len(Moved._fields) and (by_operator or change.to is None) for change in record.changes
     )
-    if is_plain or event.version > 1:
+    return event if is_plain else _in_version_at_least(2, event, record)
+
+
+def _in_version_at_least(version: int, event: Event, record: Corrected) -> Event:
+    if event.version >= version:
         return event
-    return Event(Corrected.__name__, 2, actor, request_id, record[: _OLDER_LENGTHS["Corrected"][1]])
+    return event._replace(version=version, body=record[: _OLDER_LENGTHS["Corrected"][version - 1]])
 
 
 class Stamp(NamedTuple):

@@ -10,6 +10,7 @@ from nodes.rooms.wire.request_types import REQUEST_TYPES
 from ops.services.bookings.correct import TermCorrection
 from ops.services.bookings.correction_scope import InvalidCorrection
 from ops.services.closures.closing import plan_closure
+from ops.services.closures.lifting import ClosureChoice
 from ops.services.closures.reopening import plan_reopening
 from ops.services.closures.steps import StepPlan, dry_run_steps
 from ops.services.days import DayRange
@@ -49,6 +50,7 @@ class ClosureOperations(RandomCommands):
         first = closure.meeting.day - timedelta(self._choice([0, 7, 40]))
         last = closure.meeting.day + timedelta(self._choice([0, 7, 40]))
         correction = TermCorrection(term=term, days=DayRange(first, last), reopens=(closure.room,), returns=True)
+        correction = replace(correction, lifts=ClosureChoice(is_all=True))
         plan = self._plan(plan_reopening, correction, self._campus.today)
         assert plan or closure.term == term, f"{correction} overlooks {closure}"
         return correction, self._commands_of(plan)

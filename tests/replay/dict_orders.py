@@ -50,6 +50,7 @@ UNORDERED = {
     "GroupRegistry.groups",
     "GroupRegistry.users",
     "Holds._holds_by_request_id",
+    "LastChanges.closure_seqs",
     "NameIndex._indexes",
     "ParameterTable._compressed_by_closed_term",
     "ParameterTable._open_term_index_by_value",

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
-from nodes.rooms.wire.field_types import HOURS, ID, LABELS, WEEKS
+from nodes.rooms.wire.field_types import HOURS, ID, LABELS, ROOM_IDS, WEEKS
 from nodes.rooms.wire.fields import (
     BOOL,
     NONEMPTY,
@@ -33,7 +33,7 @@ from nodes.rooms.wire.requirement_fields import (
     SERIES,
 )
 from nodes.transport.encoding import DEPTH_MAX
-from projections.rooms.commands import Amendment, PlacementChange, RoomPeriod
+from projections.rooms.commands import Amendment, ClosurePart, PlacementChange, RoomPeriod
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.limits import DATES_MAX, PLACEMENT_CHANGES_MAX
 from projections.rooms.domain.periods import PERIODS_MAX, Period
@@ -139,6 +139,17 @@ PLACEMENT_CHANGES: Final = FieldType(
 CLOSURES: Final = FieldType(
     list_reader(lambda value: _read_map(_CLOSURE, value), "closure", 0, PLACEMENT_CHANGES_MAX),
     lambda closures: [write(_CLOSURE, closure) for closure in closures],
+)
+_CLOSURE_PART: Final = declare_message(
+    ClosurePart,
+    None,
+    Field("evento", "seq", integer_type(1, 2**63 - 1)),
+    Field("aulas", "rooms", ROOM_IDS),
+    *_TIMES,
+)
+CLOSURE_PARTS: Final = FieldType(
+    list_reader(lambda value: _read_map(_CLOSURE_PART, value), "closure", 0, PLACEMENT_CHANGES_MAX),
+    lambda parts: [write(_CLOSURE_PART, part) for part in parts],
 )
 AMENDMENTS: Final = FieldType(
     list_reader(lambda value: _read_map(_AMENDMENT, value), "amendment", 0, PLACEMENT_CHANGES_MAX),

@@ -45,6 +45,8 @@ def type_tag_suffix(request: AnyMessage) -> str:
 
 
 def _correction_suffix(request: PlacementsRequest) -> str:
+    if request.vacates or request.lifts or request.restores or request.refills:
+        return "5"
     if any(amendment.assignments is not None for amendment in request.amendments):
         return "4"
     if any(amendment.accounts is not None for amendment in request.amendments):

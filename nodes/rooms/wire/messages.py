@@ -19,6 +19,7 @@ from projections.rooms.commands import (
     Amendment,
     Answer,
     Change,
+    ClosurePart,
     Days,
     PlacementChange,
     Proposal,
@@ -224,6 +225,10 @@ class PlacementsRequest(NamedTuple):
     attribution: Attribution | None = None
     since_minute: int = 0
     read_seq: int = 0
+    vacates: tuple[str, ...] = ()
+    lifts: tuple[ClosurePart, ...] = ()
+    restores: tuple[ClosurePart, ...] = ()
+    refills: tuple[str, ...] = ()
 
 
 class DatesRequest(NamedTuple):

@@ -177,6 +177,10 @@ def _describe_closure(closure: Mapping[str, Any], calendar: TermCalendar | None)
     return f"{closure['room']} {'closed' if closure['closed'] else 'open'} {_describe_periods([closure], calendar)}"
 
 
+def _describe_closure_part(part: Mapping[str, Any], calendar: TermCalendar | None) -> str:
+    return f"closure {part['seq']} of {', '.join(part['rooms'])} ({_describe_periods([part], calendar)})"
+
+
 def _describe_assignment(assignment: Mapping[str, Any], calendar: TermCalendar | None) -> str:
     return f"{assignment['account']} teaches {_describe_periods([assignment], calendar)}"
 
@@ -200,6 +204,10 @@ _ITEM_WORDS: Final[Mapping[str, Callable[[Any, TermCalendar | None], str]]] = {
     "amendments": lambda amendment, calendar: f"amended {' '.join(_describe_fields(amendment, calendar))}",
     "assignments": _describe_assignment,
     "meanings": lambda answer, _: f"value {answer[0]}:{answer[1]}={answer[2]}",
+    "vacates": lambda room, _: f"vacates {room} for a closure",
+    "refills": lambda room, _: f"refills {room} after a closure",
+    "lifts": lambda part, calendar: f"lifts {_describe_closure_part(part, calendar)}",
+    "restores": lambda part, calendar: f"restores {_describe_closure_part(part, calendar)}",
     "dismissed": lambda request, _: f"dismissed tx {request['transaction_id']}",
     "earlier_seats": lambda step, _: f"{step[1]} seats before {step[0]}",
     "pauses": lambda pause, _: f"break {pause['first']}..{pause['last']} {pause['name']}",

@@ -93,7 +93,7 @@ class CorrectionDraft(NamedTuple):
     """A correction, its term's calendar, and the command line that retries it.
 
     `problem` says why the command is empty. A retry can still send it: if the first attempt was applied, the servers
-    look up its result by id. `remaining_closures` describes the closures of other terms that a reopening leaves, and
+    look up its result by id. `remaining_closures` describes the closures that a reopening leaves in force, and
     `lifted_closures` are those that it shortens or ends.
     """
 
@@ -223,7 +223,13 @@ def add_lifted_closures(details: ReplyDetails, closures: Sequence[ExistingClosur
         text = lifted_closure_in_words(closure, ENGLISH)
         lines.append(printable_text(f"lifts        {text}"))
         records.append(
-            {"semester": closure.term, "rooms": closure.rooms, "reason": closure.reason, "description": text}
+            {
+                "semester": closure.term,
+                "seq": closure.seq,
+                "rooms": closure.rooms,
+                "reason": closure.reason,
+                "description": text,
+            }
         )
     return ReplyDetails({**details.fields, "lifted_closures": records}, [*lines, *details.lines])
 

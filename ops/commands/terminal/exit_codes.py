@@ -24,9 +24,9 @@ READER_LEFT = 141
 """The status that a shell reports for a program killed by SIGPIPE."""
 
 _OPTION_OF_FIELD: Final = {
-    "accounts": "--account", "classrooms": "CLASSROOMS", "details": "--detail", "first": "--from",
-    "id": "--transaction-id", "labs": "LABS", "last": "--until", "needs": "--need", "program": "PROGRAM",
-    "read_seq": "--if-unchanged-since", "wishes": "--prefer",
+    "accounts": "--account", "all_closures": "--all", "classrooms": "CLASSROOMS", "closures": "--closure",
+    "details": "--detail", "first": "--from", "id": "--transaction-id", "labs": "LABS", "last": "--until",
+    "needs": "--need", "program": "PROGRAM", "read_seq": "--if-unchanged-since", "wishes": "--prefer",
 }  # fmt: skip
 """The options and arguments that are not named after their field in the use cases."""
 

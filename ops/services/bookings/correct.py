@@ -13,6 +13,8 @@ from ops.services.bookings.displaced_sections import moves_back_to_reopened_room
 from ops.services.bookings.fields import BookingFields
 from ops.services.bookings.restoration import restore_in_former_room
 from ops.services.bookings.swaps import require_swap
+from ops.services.closures.existing_closures import find_met_closures
+from ops.services.closures.lifting import ClosureChoice, with_lifted_closures
 from ops.services.days import DayRange
 from ops.services.errors import Forbidden, InvalidInput
 from ops.services.plans import Actor, CommandPlan, Note
@@ -46,6 +48,7 @@ class TermCorrection:
     - `room_move` and `swap` apply to all sections in a room, and `changes` to one each
     - `swap_key`: the `Swap` that replaces the destination of `room_move`
     - `move`: find rooms for the sections in `closes` that have no change
+    - `lifts`: which closures of `reopens` end
     - `returns`: move the sections that a closure displaced back to `reopens`
     - `restores`: the indexes of the amendments that restore the meeting of the day `on`, which must stand alone
     - `seq`: the event whose state the user saw, if not the last
@@ -61,6 +64,7 @@ class TermCorrection:
     closes: tuple[str, ...] = ()
     move: bool = False
     reopens: tuple[str, ...] = ()
+    lifts: ClosureChoice = field(default_factory=ClosureChoice)
     returns: bool = False
     amendments: tuple[Amendment, ...] = ()
     restores: tuple[int, ...] = ()
@@ -77,6 +81,10 @@ class TermCorrection:
                 raise InvalidInput(f"amendments[{index}]", "invalid_input.empty_amendment")
         if self.move and not self.closes:
             raise InvalidInput("move", "invalid_input.move_without_closure")
+        if self.lifts.seqs and self.lifts.is_all:
+            raise InvalidInput("closures", "invalid_input.some_and_all_closures")
+        if any(self.lifts) and not self.reopens:
+            raise InvalidInput("reopens", "invalid_input.closures_without_rooms")
         if self.during and not self.restores and not all(each.may_be_limited_to_hours for each in self.amendments):
             raise InvalidInput("amendments", "invalid_input.during_with_values")
 
@@ -141,8 +149,6 @@ def _build_command(
     changes += [
         move for move in closing.changes if (move.faculty_id, move.transaction_id, move.room) not in named_rooms
     ]
-    if correction.returns:
-        changes += moves_back_to_reopened_rooms(builder, correction.reopens)
     command = scope.apply_to_command(empty, builder.calendar, amends=bool(correction.amendments))._replace(
         closes=closing.closes,
         reopens=builder.reopen(correction.reopens).reopens,
@@ -150,6 +156,12 @@ def _build_command(
         amendments=correction.amendments,
         allow_unplaced=correction.allow_unplaced,
     )
+    if correction.reopens:
+        lifted, kept = correction.lifts.divide_in_term(find_met_closures(history, command), command.term)
+        command = with_lifted_closures(history, command, lifted, kept)
+        if correction.returns:
+            changes += moves_back_to_reopened_rooms(builder, correction.reopens, kept)
+            command = command._replace(changes=tuple(changes))
     amendments = []
     for amendment in correction.amendments:
         term, booking = current_booking(history, amendment.faculty_id, amendment.transaction_id) or ("", None)

@@ -1,10 +1,11 @@
 """Find the sections that a closure displaced, and the changes that bring them back when the room reopens."""
 
-from collections import defaultdict
-from collections.abc import Iterator, Sequence, Set
-from itertools import product
+from collections.abc import Iterator, Sequence
 
 from ops.services.bookings.corrections import CorrectionBuilder
+from ops.services.closures.closed_rooms import ClosedRooms
+from ops.services.closures.displacements import Displacements, RoomClosing
+from ops.services.closures.existing_closures import ExistingClosure
 from projections.rooms.commands import Change, PlacementChange
 from projections.rooms.domain.catalog import positions_in
 from projections.rooms.domain.headcount import seats_in, unseated_people
@@ -22,25 +23,28 @@ from projections.rooms.domain.placements import (
     whole_meetings,
 )
 from projections.rooms.domain.requested_dates import all_day_times
-from projections.rooms.domain.shared_rooms import translate_room_mask
 from projections.rooms.domain.term_calendar import times_within_term
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.records import TermRoomHistory
-from projections.rooms.queries.room_uses import overlapping_terms, uses_in_other_terms
+from projections.rooms.queries.room_uses import uses_in_other_terms
 
 
 def moves_back_to_reopened_rooms(
-    corrections: CorrectionBuilder, rooms: Sequence[str], *, in_all_terms: bool = False
+    corrections: CorrectionBuilder,
+    rooms: Sequence[str],
+    kept_closures: Sequence[ExistingClosure] = (),
+    *,
+    in_all_terms: bool = False,
 ) -> tuple[Change | PlacementChange, ...]:
     """Return the changes that move displaced sections back into rooms that reopen within the corrections' scope.
 
     A meeting stays where it is if its old room remains closed for part of it or has another occupant, if the
-    section has outgrown that room, or if the meeting's time has changed since. `in_all_terms` means that the other
-    terms reopen the rooms too.
+    section has outgrown that room, or if the meeting was moved by hand or has changed its time since. `in_all_terms`
+    means that the other terms reopen the rooms too. The `kept_closures` of any term stay in force.
     """
     if corrections.query is None:
         return ()
-    reopening = _Reopening(corrections, rooms, in_all_terms)
+    reopening = _Reopening(corrections, rooms, kept_closures, in_all_terms)
     bookings = corrections.history.revised_bookings(corrections.base_command.term, corrections.seq)
     # Sections compete for the reopened times, and the first that was displaced returns first.
     bookings.sort(key=lambda booking: booking.revision_seqs[:1])
@@ -48,7 +52,13 @@ def moves_back_to_reopened_rooms(
 
 
 class _Reopening:
-    def __init__(self, corrections: CorrectionBuilder, rooms: Sequence[str], in_all_terms: bool) -> None:
+    def __init__(
+        self,
+        corrections: CorrectionBuilder,
+        rooms: Sequence[str],
+        kept_closures: Sequence[ExistingClosure],
+        in_all_terms: bool,
+    ) -> None:
         self._correction_builder = corrections
         self._history = corrections.history
         self._seq = corrections.seq
@@ -69,54 +79,36 @@ class _Reopening:
             for position in positions_in(use.rooms):
                 is_lifted = in_all_terms and use.holder is None and ids[position] in parts
                 self._mark_occupied(ids[position], use.times - scope if is_lifted else use.times)
-        # For each event that closed one of the rooms: the times of that closure which end now, by room.
+        for closure in kept_closures:
+            self._mark_closed(term, closure)
+        self._displacements = displacements = Displacements(self._history, term, self._seq, parts)
+        self._ending_times = {
+            room: displacements.closed_times(room, in_all_terms=in_all_terms) & scope for room in parts
+        }
+        # For each event that emptied one of the rooms: the times that have been closed ever since and open now.
         self._lifted_closures_by_seq: dict[int, dict[str, Times]] = {}
-        ending_times = {room: closed_times.get(room, NEVER) & scope for room in parts}
-        for seq, position, _, times, is_closure in reversed(term.closure_changes):
-            # A position beyond the catalog belongs to an earlier list, all of whose closures have ended.
-            if seq <= self._seq and position < len(ids) and (room := ids[position]) in parts:
-                if is_closure:
-                    self._lifted_closures_by_seq.setdefault(seq, {})[room] = ending_times[room] & times
-                else:
-                    ending_times[room] -= times
-        # The same for the closures of all terms, which also displace the classes that are booked afterwards.
-        self._lifted_closures = [
-            (seq, room, times) for seq, lifted in self._lifted_closures_by_seq.items() for room, times in lifted.items()
-        ]
-        if in_all_terms:
-            self._add_closures_of_other_terms(term, parts, scope)
+        for event in displacements.vacating_events():
+            self._add_lifted_times(event.seq, event.room, self._times_ending_now(event))
+        # Closures also displace the classes that are booked afterwards.
+        self._lifted_closures = [each._replace(times=self._times_ending_now(each)) for each in displacements.closings()]
 
-    def _add_closures_of_other_terms(self, term: TermRoomHistory, parts: Set[str], scope: Times) -> None:
-        """Add the corrections that vacated the rooms for another term's closure: earlier ones with its reason."""
-        calendar = self._correction_builder.calendar
-        seqs_by_reason = defaultdict[str, set[int]](set)
-        for booking in self._history.revised_bookings(term.name, self._seq):
-            for seq in booking.revision_seqs:
-                seqs_by_reason[self._reason_of(seq)].add(seq)
-        for other in overlapping_terms(self._history, term, self._seq):
-            other_calendar = other.calendar_at(self._seq)
-            assert calendar is not None and other_calendar is not None
-            closed_times = other.closures_at(self._seq)
-            for change in other.closure_changes:
-                position = other.position_of(other.latest_id(change.room, change.seq))
-                if position is None or not change.closes:
-                    continue
-                remaining_times = closed_times.get(position, NEVER) & change.scope
-                times = other_calendar.convert_to_calendar(remaining_times, calendar) & scope
-                positions = positions_in(translate_room_mask(1 << position, other.catalog, term.catalog))
-                rooms = parts & set(term.catalog.names(tuple(positions)))
-                self._lifted_closures += [(change.seq, room, times) for room in rooms if times]
-                for seq, room in product(seqs_by_reason[self._reason_of(change.seq)], rooms):
-                    if times and seq < change.seq:
-                        self._add_lifted_times(seq, room, times)
+    def _times_ending_now(self, closing: RoomClosing) -> Times:
+        times = self._ending_times[closing.room] & closing.times
+        return times - self._displacements.times_opened_since(closing.room, closing.seq)
+
+    def _mark_closed(self, term: TermRoomHistory, closure: ExistingClosure) -> None:
+        times = closure.when.stored
+        if closure.term != term.name:
+            calendar = self._correction_builder.calendar
+            if calendar is None or closure.when.calendar is None or not calendar.overlaps(closure.when.calendar):
+                return
+            times = closure.when.calendar.convert_to_calendar(times, calendar)
+        for room in ClosedRooms(self._history.terms[closure.term].catalog, closure.rooms).ids_in(term.catalog):
+            self._mark_occupied(room, times)
 
     def _add_lifted_times(self, seq: int, room: str, times: Times) -> None:
         lifted_times = self._lifted_closures_by_seq.setdefault(seq, {})
         lifted_times[room] = lifted_times.get(room, NEVER) | times
-
-    def _reason_of(self, seq: int) -> str:
-        summary = self._history.event_summary(seq)
-        return "" if summary is None else str(dict(summary.body).get("reason", ""))
 
     def changes_for_section(self, booking: Booking) -> Iterator[Change | PlacementChange]:
         for closing_seq, closed_room, closed_times in self._lifted_closures:
@@ -194,10 +186,11 @@ class _Reopening:
         yield from moves_between(booking.placements, placements)
 
     def _still_suitable_times(self, booking: Booking, seq: int, room: int, times: Times) -> Times:
-        """Return those meetings at `times` that have neither changed nor outgrown a room since event `seq`."""
+        """Return those meetings at `times` that have not changed, been moved or outgrown a room since event `seq`."""
         old_requirements = booking.at(seq).requirements
         now = booking.requirements
         times &= unchanged_meetings(old_requirements.times, now.times)
+        times -= self._displacements.times_moved_by_hand(booking, seq)
         seats, calendar = self._rooms[room].seats, self._correction_builder.calendar
 
         def has_outgrown(old_enrollment: int, enrollment: int) -> bool:

@@ -64,5 +64,5 @@ def role_for_undo(history: RequestHistory, actor: Actor, seq: int) -> Principal:
     faculty_ids = {step.after.faculty_id for step in history.steps_at(seq) if step.kind != DISMISSED}
     if not faculty_ids and "dismissed" in dict(note.body):
         raise Forbidden("a dismissal cannot be undone")
-    changes_closures = any(change.seq == seq for change in history.terms[dict(note.body)["term"]].closure_changes)
+    changes_closures = history.terms[dict(note.body)["term"]].changes_closures(seq)
     return actor.operator_role() if changes_closures else actor.role_for(faculty_ids)

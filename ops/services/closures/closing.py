@@ -9,7 +9,7 @@ from nodes.config.cluster import ClusterConfig
 from ops.services.bookings.correct import TermCorrection
 from ops.services.bookings.correction_scope import InvalidCorrection
 from ops.services.closures.closed_rooms import ClosedRooms
-from ops.services.closures.existing_closures import find_covering_closures
+from ops.services.closures.existing_closures import find_closures, find_covering_closures
 from ops.services.closures.steps import CorrectionStep, OpeningStep, StepPlan
 from ops.services.days import DayRange
 from ops.services.plans import Actor
@@ -20,6 +20,7 @@ from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import span_on_date
 from projections.rooms.domain.term_calendar import TermCalendar, times_within_term
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.closures_in_force import records_closure_links
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.room_uses import occupants
 from projections.rooms.queries.term_order import dated_terms
@@ -78,8 +79,10 @@ def plan_closure(
             allow_unplaced=correction.allow_unplaced,
             read_seq=history.seq,
         )
+        if command.changes and not command.closes and records_closure_links(history):
+            command = command._replace(vacates=rooms.ids_in(history.terms[name].catalog))
         covering_closures += find_covering_closures(history, command)
-        if command.changes or (command.closes and not _are_closed(history, name, rooms, times)):
+        if command.changes or (command.closes and not _is_recorded(history, command, times)):
             steps.append(CorrectionStep(calendar, command))
 
     concerned_terms = {*holders, *(step.command.term for step in steps), *(name for name in ends if ends[name])}
@@ -146,12 +149,15 @@ def _moves_out_of_rooms(history: RequestHistory, name: str, rooms: ClosedRooms, 
     return tuple(Change(change.faculty_id, change.transaction_id, change.room, None) for change in changes)
 
 
-def _are_closed(history: RequestHistory, name: str, rooms: ClosedRooms, times: Times) -> bool:
-    """Return whether an earlier attempt has already closed the rooms in this term."""
-    if name not in history.terms:
+def _is_recorded(history: RequestHistory, command: CorrectPlacements, times: Times) -> bool:
+    """Return whether an earlier attempt has recorded this very closure, and not merely one that covers it."""
+    if command.term not in history.terms:
         return False
-    closures = {closure.room: closure.when.stored for closure in PlacementQuery(history, name).closures()}
-    return all(room in closures and not times - closures[room] for room in rooms.ids)
+    recorded_rooms = set[str]()
+    for closure in find_closures(history, command.term, command.closes, times):
+        if closure.reason == command.reason and closure.when.stored == times:
+            recorded_rooms.update(closure.rooms)
+    return recorded_rooms.issuperset(command.closes)
 
 
 def _require_unused(history: RequestHistory, steps: list[CorrectionStep]) -> None:

@@ -29,6 +29,14 @@ def closure_name(closure: ExistingClosure, translate: Translations) -> str:
     )
 
 
+def numbered_closure_names(closures: Iterable[ExistingClosure], translate: Translations) -> dict[int, str]:
+    """Return a text such as `“painting” (Oak, February 1 to 26), event 12` for each closure, by its event."""
+    names = defaultdict[int, list[str]](list)
+    for closure in closures:
+        names[closure.seq].append(closure_name(closure, translate))
+    return {seq: translate("closures.numbered", seq=str(seq), closure=", ".join(names[seq])) for seq in sorted(names)}
+
+
 def closure_events_in_words(closures: Iterable[tuple[str, RoomClosure]], translate: Translations) -> Iterator[str]:
     """Describe closures, given with their terms: `Oak is closed: February 1 to 26 (painting; Fall, seq 12)`."""
     rooms_by_closure = defaultdict[tuple[str, RoomClosure], list[str]](list)

@@ -1,5 +1,6 @@
 """Plan the reopening of rooms in whichever terms have closed them."""
 
+from dataclasses import replace
 from datetime import date, timedelta
 from uuid import uuid4
 
@@ -9,7 +10,9 @@ from ops.services.bookings.correction_scope import CorrectionScope, InvalidCorre
 from ops.services.bookings.corrections import CorrectionBuilder
 from ops.services.bookings.displaced_sections import moves_back_to_reopened_rooms
 from ops.services.closures.closed_rooms import ClosedRooms, find_unknown_room
-from ops.services.closures.existing_closures import find_lifted_closures
+from ops.services.closures.closure_texts import closure_name
+from ops.services.closures.existing_closures import find_closures, find_lifted_closures, find_met_closures
+from ops.services.closures.lifting import ClosureChoice, with_lifted_closures
 from ops.services.closures.steps import CorrectionStep, StepPlan
 from ops.services.days import DayRange
 from ops.services.plans import Actor
@@ -19,6 +22,7 @@ from projections.rooms.commands import CorrectPlacements
 from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.term_calendar import TermCalendar, times_within_term
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.closures_in_force import records_closure_links
 from projections.rooms.queries.other_closures import closures_of_other_terms
 from projections.rooms.queries.placements import PlacementQuery, RoomClosure
 from projections.rooms.queries.term_order import dated_terms
@@ -28,7 +32,7 @@ from projections.rooms.queries.years import open_years
 def plan_reopening(
     history: RequestHistory, config: ClusterConfig, actor: Actor, correction: TermCorrection, reason: str, today: date
 ) -> StepPlan | None:
-    """Reopen the rooms in each term that has closed them, and then move each term's displaced sections back.
+    """Lift the chosen closures in each term that has them, and then move each term's displaced sections back.
 
     Returns None if `plan_correction` applies instead, or names the problem. Raises InvalidInput or Forbidden.
     """
@@ -38,23 +42,39 @@ def plan_reopening(
     if own_term not in calendars or (days.start and days.end and days.end < days.start):
         return None
     rooms = ClosedRooms(history.terms[own_term].catalog, correction.reopens)
-    first, last = _days_of_reopening(history, days, own_term, calendars[own_term], rooms, today)
+    if correction.lifts.seqs:  # the named closures end wherever they lie
+        first = days.start or (calendars[own_term].first if days.whole_term else today)
+        last = days.end or max(calendar.last for calendar in calendars.values())
+    else:
+        first, last = _days_of_reopening(history, days, own_term, calendars[own_term], rooms, today)
     begins_now = first == today and not (days.start or days.whole_term)
-    reopenings, returns = [], []
+    builders = []
+    met_closures = []
     for name, calendar in calendars.items():
-        times = times_within_term(calendar, calendar.days(first, last) & Times.of(correction.during))
-        if not times:
+        if not times_within_term(calendar, calendar.days(first, last) & Times.of(correction.during)):
             continue
         limits = DayRange(None if begins_now else max(first, calendar.first), min(last, calendar.last))
         base = CorrectPlacements("", name, str(role), reason, read_seq=history.seq)
         builder = CorrectionBuilder(history, base, CorrectionScope.of(limits, correction.during))
+        builders.append((calendar, builder))
+        met_closures += find_closures(
+            history, name, rooms.ids_in(history.terms[name].catalog), builder.date_scope.times
+        )
+    lifted, kept = correction.lifts.divide(met_closures)
+
+    reopenings = []
+    returns = []
+    for calendar, builder in builders:
+        name = builder.base_command.term
+        if own_closures := [closure for closure in lifted if closure.term == name]:
+            closed_ids = dict.fromkeys(room for closure in own_closures for room in closure.rooms)
+            command = builder.reopen(list(closed_ids))._replace(transaction_id=str(uuid4()))
+            command = with_lifted_closures(history, command, lifted, kept)
+            reopenings.append(CorrectionStep(calendar, command, lifted_closures=own_closures))
         ids = rooms.ids_in(history.terms[name].catalog)
-        closures = _closed_times(history, name, rooms)
-        if closed_ids := [room for room, closed_times in closures.items() if closed_times.overlaps(times)]:
-            command = builder.reopen(closed_ids)._replace(transaction_id=str(uuid4()))
-            reopenings.append(CorrectionStep(calendar, command, lifted_closures=find_lifted_closures(history, command)))
-        if correction.returns and (changes := moves_back_to_reopened_rooms(builder, ids, in_all_terms=True)):
-            command = builder.base_command._replace(transaction_id=str(uuid4()), changes=changes)
+        if correction.returns and (changes := moves_back_to_reopened_rooms(builder, ids, kept, in_all_terms=True)):
+            refills = ids if records_closure_links(history) else ()
+            command = builder.base_command._replace(transaction_id=str(uuid4()), changes=changes, refills=refills)
             returns.append(CorrectionStep(calendar, command, moves_back=True))
 
     steps = [*reopenings, *returns]
@@ -66,13 +86,34 @@ def plan_reopening(
     return StepPlan(role, (), steps)
 
 
-def describe_remaining_closures(history: RequestHistory, correction: TermCorrection, today: date) -> list[str]:
-    """Return an English phrase for each room that another term keeps closed after a reopening in one term."""
+def describe_remaining_closures(
+    history: RequestHistory, correction: TermCorrection, command: CorrectPlacements, today: date
+) -> list[str]:
+    """Return an English phrase for each closure that the reopening `command` of one term would leave on its dates."""
     english = get_translations("en")
-    return [
-        append_date_limits(f"{closure.room} stays closed by term {name}", closure.when, english)
-        for name, closure in _find_remaining_closures(history, correction, today)
-    ]
+    phrases = []
+    lifted_seqs = {closure.seq for closure in find_lifted_closures(history, command)}
+    for closure in find_met_closures(history, command._replace(reopens=correction.reopens)):
+        if closure.term == command.term and closure.seq not in lifted_seqs:
+            phrases.append(english("closures.kept", closure=closure_name(closure, english)))
+    for name, other in _find_remaining_closures(history, correction, today):
+        phrases.append(append_date_limits(f"{other.room} stays closed by term {name}", other.when, english))
+    return phrases
+
+
+def widen_to_other_terms(history: RequestHistory, correction: TermCorrection, today: date) -> TermCorrection | None:
+    """Return the correction for `plan_reopening`, if its own term may lack a closure that it means to lift."""
+    if not _find_remaining_closures(history, correction, today):
+        return None
+    if correction.lifts.seqs or _is_open_in_own_term(history, correction, today):
+        return correction
+    if not correction.lifts.is_all:
+        return None
+    # "All" means the closures that a refusal has listed, not others that follow them beyond the term.
+    base = CorrectPlacements("", correction.term, "", "")
+    builder = CorrectionBuilder(history, base, CorrectionScope.of(correction.days, correction.during))
+    seqs = dict.fromkeys(closure.seq for closure in find_met_closures(history, builder.reopen(correction.reopens)))
+    return replace(correction, lifts=ClosureChoice(tuple(seqs)))
 
 
 def _find_remaining_closures(
@@ -87,10 +128,7 @@ def _find_remaining_closures(
     return [(name, each) for name, each in closures if each.room in rooms.ids and _is_in_scope(each, correction)]
 
 
-def is_closed_only_elsewhere(history: RequestHistory, correction: TermCorrection, today: date) -> bool:
-    """Return whether a reopening would change nothing in its own term, although another term has closed its rooms."""
-    if not _find_remaining_closures(history, correction, today):
-        return False
+def _is_open_in_own_term(history: RequestHistory, correction: TermCorrection, today: date) -> bool:
     rooms = ClosedRooms(history.terms[correction.term].catalog, correction.reopens)
     own_closures = PlacementQuery(history, correction.term).closures(today)
     return not any(each.room in rooms.ids and _is_in_scope(each, correction) for each in own_closures)

@@ -29,13 +29,12 @@ def page_step_in_words(step: CorrectionStep, translate: Translations) -> str:
     if not step.lifted_closures:
         return _correction_in_words(step, owner, translate)
     reasons = dict.fromkeys(translated_reason(closure.reason, translate) for closure in step.lifted_closures)
-    times = union(closure.overlap.stored for closure in step.lifted_closures)
     return translate(
         f"steps.lift.{owner}",
-        rooms=abbreviate_room_ids(command.reopens),
+        rooms=_rooms_in_words(step),
         term=command.term,
         reasons="; ".join(reasons),
-        dates=_times_in_words(times, step.calendar, translate),
+        dates=_times_in_words(_lifted_times(step), step.calendar, translate),
     )
 
 
@@ -47,10 +46,20 @@ def _correction_in_words(step: CorrectionStep, owner: str, translate: Translatio
         direction = "move_back" if step.moves_back else "move_out"
         sentences.append(translate(f"steps.{direction}.{owner}", count=count, term=command.term))
     if step.changes_closures:
-        dates = _times_in_words(correction_times(command, step.calendar), step.calendar, translate)
-        rooms = abbreviate_room_ids(command.closes or command.reopens)
+        times = correction_times(command, step.calendar) if command.closes else _lifted_times(step)
+        dates = _times_in_words(times, step.calendar, translate)
+        rooms = _rooms_in_words(step)
         sentences.append(translate("steps.close" if command.closes else "steps.reopen", rooms=rooms, dates=dates))
     return " ".join(sentences)
+
+
+def _rooms_in_words(step: CorrectionStep) -> str | None:
+    reopened_rooms = dict.fromkeys(room for closure in step.lifted_closures for room in closure.rooms)
+    return abbreviate_room_ids(step.command.closes or list(reopened_rooms))
+
+
+def _lifted_times(step: CorrectionStep) -> Times:
+    return union(closure.overlap.stored for closure in step.lifted_closures)
 
 
 def _times_in_words(times: Times, calendar: TermCalendar, translate: Translations) -> str:

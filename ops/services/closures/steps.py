@@ -54,7 +54,7 @@ class CorrectionStep(NamedTuple):
 
     @property
     def changes_closures(self) -> bool:
-        return bool(self.command.closes or self.command.reopens)
+        return bool(self.command.closes or self.lifted_closures)
 
 
 class StepPlan(NamedTuple):

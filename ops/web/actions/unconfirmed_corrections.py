@@ -55,6 +55,9 @@ RESTORE_MEETINGS: Final = "reanudar"
 NO_PREVIEW: Final = "NO_PREVIEW"
 """A code used only by the pages, for a preview that failed because no local log is readable."""
 
+CLOSURE_OUTDATED: Final = "CLOSURE_OUTDATED"
+"""A code used only by the pages, for an outdated closure or reopening that cannot be previewed again as it is."""
+
 Planner: TypeAlias = Callable[[], CorrectPlacements]
 """Builds the correction that a user asked for from the current state. Raises InvalidInput or Forbidden."""
 
@@ -135,7 +138,7 @@ class CorrectionPreviews:
         command = pending.command
         changes = self.changed_bookings(pending)
         readers = set[str]()
-        changes_closures = bool(command.closes or command.reopens or command.closures)
+        changes_closures = command.concerns_closures
         for booking, effect in changes:
             readers |= lecturers_who_read_reason(
                 booking.owner, effect, booking_count=len(changes), changes_closures=changes_closures
@@ -177,7 +180,8 @@ class CorrectionPreviews:
     async def preview_again(self, outdated: PendingCorrection, url: str) -> Response:
         """Redirect to a new preview that also shows what has changed, or to `url` if the correction is now invalid."""
         outdated.is_outdated = True
-        old_command, code = outdated.command, CHANGED
+        old_command = outdated.command
+        code = CLOSURE_OUTDATED if old_command.concerns_closures else CHANGED
         changes = find_concurrent_changes(self._history, old_command, old_command.read_seq)
         try:
             command = outdated.replan() if outdated.replan else None
@@ -192,7 +196,8 @@ class CorrectionPreviews:
             )
             result = await self.preview(outdated.origin, command, outdated.replan)
             if not isinstance(result, Res):
-                url, code = result.headers["location"], ReasonCode.BOOKING_CHANGED
+                url = result.headers["location"]
+                code = ReasonCode.CLOSURES_CHANGED if command.concerns_closures else ReasonCode.BOOKING_CHANGED
         return self._redirect_with_changes(url, code, changes)
 
     def redirect_if_changed_since(self, url: str, command: CorrectPlacements, seq: int) -> Response | None:

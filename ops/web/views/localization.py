@@ -25,12 +25,17 @@ def redirect_with_refusal(form_url: str, answer: Res | None, translate: Translat
     """Redirect to a form with the refusal in the query string. `answer` is None if no reply has arrived."""
     query = {"rechazo": ""}
     if answer is not None and overtaking_seq(answer.reason):
-        query = {"rechazo": ReasonCode.BOOKING_CHANGED}
+        query = {"rechazo": _overtaking_code(answer)}
     elif answer is not None:
         query = refusal_query(answer, translate)
         if number := blocking_request(answer):
             query["solicitada"] = str(number)
     return RedirectResponse(f"{form_url}{'&' if '?' in form_url else '?'}{urlencode(query)}", 303)
+
+
+def _overtaking_code(answer: Res | Result) -> str:
+    is_closure = isinstance(answer.reason, DetailedReason) and answer.reason.code == ReasonCode.CLOSURES_CHANGED
+    return ReasonCode.CLOSURES_CHANGED if is_closure else ReasonCode.BOOKING_CHANGED
 
 
 def blocking_request(refusal: Res | Result) -> int | None:
@@ -41,7 +46,7 @@ def blocking_request(refusal: Res | Result) -> int | None:
 
 def refusal_in_words(answer: Res | Result, translate: Translations) -> str:
     if overtaking_seq(answer.reason):
-        return translate("refused.BOOKING_CHANGED")
+        return translate(f"refused.{_overtaking_code(answer)}")
     code = _refusal_code(answer)
     problem = translate.table("refused").get(code) or translate("refused.unexplained", code=code)
     return f"{problem} {refusal_detail(answer, translate)}"

@@ -34,6 +34,7 @@ _EXTRA_FIELDS: Final = Requirements._fields[FLAT_FIELDS:]
 _LEVELS: Final = {
     **{(name, 1): 1 for name in directory.DIRECTORY_TYPES.keys() - {"DirectoryActivated", "FormatLevelRaised"}},
     ("Corrected", 4): 1,
+    ("Corrected", 5): 7,
     ("Reinstated", 1): 1,
     ("ImportAnswersSaved", 1): 3,
     ("ImportAnswersSaved", 2): 4,

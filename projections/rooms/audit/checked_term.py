@@ -10,6 +10,7 @@ from projections.rooms.audit.checked_catalog import (
     CheckedCatalog,
     with_current_names,
 )
+from projections.rooms.audit.checked_closures import CheckedClosures
 from projections.rooms.audit.checked_rules import CheckedRules
 from projections.rooms.audit.client_observations import (
     Transaction,
@@ -121,6 +122,7 @@ class CheckedTerm:
     dated: DatedOccupancy | None = None
     """Replaces `free`, `closed` and `shared` once the term has dates, a schedule or a correction in version 2."""
     rules: CheckedRules | None = None
+    closures: CheckedClosures = field(default_factory=CheckedClosures)
 
     def active_allocations(self) -> list[CheckedAllocation]:
         return [*self.held.values(), *self.confirmed.values()]

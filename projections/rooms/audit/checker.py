@@ -6,6 +6,7 @@ write model is not repeated here. It reads only committed batches and the result
 
 from collections.abc import Iterable, Mapping, Set
 from copy import copy
+from functools import partial
 from itertools import islice
 from typing import Any, NamedTuple
 
@@ -14,6 +15,7 @@ from es.replication import events as kernel
 from es.replication.log_invariants import BrokenRule
 from projections.rooms import events
 from projections.rooms.audit import date_rules
+from projections.rooms.audit.checked_calendar import EVERYTHING
 from projections.rooms.audit.checked_catalog import (
     CheckedCatalog,
     build_catalog_from_event,
@@ -252,6 +254,9 @@ class RoomsChecker:
                 if entry.version > 2:
                     self._has_dated_events = True
                     self._check_dismissals(term, record)
+                term_days = EVERYTHING if term.dated is None else term.dated.term_days
+                report = partial(self._report_violation, "closure")
+                term.closures.correct(self.seq, record, term.rooms, term_days, report)
                 if entry.version == 1 and term.dated is None:
                     self._apply_correction(record)
                 else:
@@ -278,6 +283,7 @@ class RoomsChecker:
             return (
                 all(entry.actor == events.faculty_actor(item[0]) for item in items)
                 and not (record.closed or record.reopened or record.closures)
+                and not (record.vacates or record.lifts or record.restores or record.refills)
                 and all(is_open_to(term, room, faculty_id) for faculty_id, room in arrivals)
             )
         return _may_cause(entry.actor, record)
@@ -347,6 +353,7 @@ class RoomsChecker:
         names = {old_catalog.order[position]: rooms.order[position] for position in event.renamed}
         term.names |= {old_name: names.get(new_name, new_name) for old_name, new_name in term.names.items()} | names
         term.closed = {names.get(room, room) for room in term.closed} & rooms.kinds.keys()
+        term.closures.replace_catalog(names, rooms)
         term.shared = {names.get(room, room): slots for room, slots in term.shared.items()}
         term.free = rooms.kinds.keys() - term.closed
         changed_rooms = find_changed_rooms(old_catalog, rooms, names)

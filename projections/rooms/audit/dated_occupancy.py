@@ -32,7 +32,7 @@ class DatedOccupancy:
         """For each single room, at least the times at which it is in use. Releases do not reduce them."""
         self._report_violation = report
         self.calendar: CheckedCalendar | None = None
-        self._term_days = self._class_days = EVERYTHING
+        self.term_days = self._class_days = EVERYTHING
 
     def add(self, transaction: Transaction, booking: CheckedBooking) -> None:
         self.bookings[transaction] = booking
@@ -109,7 +109,7 @@ class DatedOccupancy:
         """Return the times at which each transaction uses each single room. Those of None are the room's closures."""
         uses = defaultdict[str, dict[Transaction | None, int]](dict)
         for room, times in self._closed_times.items():
-            uses[room][None] = times & self._term_days
+            uses[room][None] = times & self.term_days
         for transaction, booking in self.bookings.items():
             for room, times in booking.rooms.items():
                 for part in self._single_rooms_of(room):
@@ -136,10 +136,10 @@ class DatedOccupancy:
                         "calendar", transaction, date_rules.find_lost_dates(booking, self.calendar, calendar)
                     )
         elif moves_week_one and any(
-            booking.weeks and booking.times & self._term_days for booking in self.bookings.values()
+            booking.weeks and booking.times & self.term_days for booking in self.bookings.values()
         ):
             self._report_violation("calendar", "week 1 is moved although there are bookings for certain weeks")
-        self.calendar, self._term_days, self._class_days = calendar, calendar.term_days, calendar.class_days
+        self.calendar, self.term_days, self._class_days = calendar, calendar.term_days, calendar.class_days
         self._check_rooms(list(self._transactions_by_room))
 
     def _report_if_problem(self, rule: str, transaction: Transaction, problem: str | None) -> None:
@@ -255,7 +255,7 @@ class DatedOccupancy:
                 self._transactions_by_room[single_room].add(transaction)
 
     def _effective_times(self, booking: CheckedBooking, times: int) -> int:
-        return times & (self._class_days if booking.skips_breaks else self._term_days)
+        return times & (self._class_days if booking.skips_breaks else self.term_days)
 
     def _check_rooms(self, singles: Iterable[str]) -> None:
         for single_room in sorted(singles):

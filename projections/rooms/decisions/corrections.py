@@ -23,6 +23,7 @@ from projections.rooms.commands import (
 )
 from projections.rooms.correction_results import CorrectedAllocation, allocations_after, closures_after
 from projections.rooms.decisions.blocking_requests import PendingRequests
+from projections.rooms.decisions.closure_links import with_closure_links
 from projections.rooms.decisions.exam_seating import ExamSeating
 from projections.rooms.decisions.field_validation import term_reason, truncate_reason
 from projections.rooms.decisions.missing_rooms import missing_rooms
@@ -98,7 +99,8 @@ def decide_correction(
     except CorrectionRefused as error:
         code, message = error.args
         return ReadResult(Result(transaction_id, commands.INVALID, code, truncate_reason(message)))
-    if not any((event.changes, event.closed, event.reopened, event.amendments, event.closures, event.dismissed)):
+    changes_closures = any((event.closed, event.reopened, event.closures, event.lifts, event.restores))
+    if not (changes_closures or event.changes or event.amendments or event.dismissed):
         return ReadResult(TermChangeResult(transaction_id, name))
     if (refusal := find_exceeded_correction_quota(state, settings.bounds, actor, event)) is not None:
         return Refused(Result(transaction_id, commands.UNAVAILABLE, *refusal))
@@ -185,7 +187,7 @@ class _CorrectionAttempt:
 
     def build_event(self) -> events.Corrected:
         requested_changes = self._requested_changes
-        event = self._build_closure_event()
+        event = with_closure_links(self._state, self._catalog, self._command, self._build_closure_event())
         closures = closures_after(event, self._catalog, self._term.closed_times)
         self._closure_rooms = self._catalog.mask(closures)
         self.displaced_requests = requests_in_closed_rooms(self._state, self._term, closures)
@@ -255,7 +257,10 @@ class _CorrectionAttempt:
         return tuple(keys)
 
     def _build_closure_event(self) -> events.Corrected:
-        """Return the event without changes and amendments, listing only rooms whose closure changes."""
+        """Return the event without changes and amendments, without rooms that are open already.
+
+        A closure within another is recorded, because it must outlast an early end of the other.
+        """
         catalog, command, scope = self._catalog, self._command, self._requested_changes.scope
         rooms_to_close = [position_of(catalog, room) for room in command.closes]
         rooms_to_reopen = [position_of(catalog, room) for room in command.reopens]
@@ -279,7 +284,15 @@ class _CorrectionAttempt:
             current_closures = map(self._term.closed_times, positions_in(catalog.bits[room]))
             return any(times - closure if closes else times & closure for closure in current_closures)
 
-        closed_rooms = tuple(room for room in rooms_to_close if has_effect(room, True, scope))
+        # See `rooms_with_covered_closure`: a joined room that is closed in part does not stand for its closed parts.
+        covered_parts = [
+            part
+            for room in rooms_to_close
+            if has_effect(room, True, scope)
+            for part in positions_in(catalog.bits[room])
+            if part not in rooms_to_close and not has_effect(part, True, scope)
+        ]
+        closed_rooms = (*rooms_to_close, *covered_parts)
         reopened_rooms = tuple(room for room in rooms_to_reopen if has_effect(room, False, scope))
         room_closures = [
             closure

@@ -30,7 +30,7 @@ def amends_own_class(state: WriteModel, command: Any, account: str) -> bool:
     """Return whether a command only amends one booking, of which this account is an instructor."""
     if type(command) is not CorrectPlacements or len(command.amendments) != 1:
         return False
-    if command.closes or command.reopens or command.closures or command.changes or command.dismisses:
+    if command.concerns_closures or command.changes or command.dismisses:
         return False
     faculty_id, transaction_id, *_ = command.amendments[0]
     outcome = find_outcome(state, faculty_id, transaction_id)

@@ -11,12 +11,13 @@ from projections.rooms.commands import (
     Result,
 )
 from projections.rooms.decisions.field_validation import truncate_reason
+from projections.rooms.domain.catalog import positions_in
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.state.write_model import WriteModel
 
 
 def refusal_if_overtaken(state: WriteModel, command: Release | Correct | CorrectPlacements) -> Result | None:
-    """Return OVERTAKEN if a booking that the command names has changed after its `read_seq`.
+    """Return OVERTAKEN if a booking or a closure that the command affects has changed after its `read_seq`.
 
     Recognize retries first: the first attempt of a retry is itself such a change.
     """
@@ -34,6 +35,23 @@ def refusal_if_overtaken(state: WriteModel, command: Release | Correct | Correct
             return _refusal(command.transaction_id, ReasonCode.BOOKING_CHANGED, subject, booking_seq)
         if changes.dates_seq > command.read_seq:
             return _refusal(command.transaction_id, ReasonCode.DATES_CHANGED, "the term's dates", changes.dates_seq)
+    return None if isinstance(command, Release) else _refusal_if_closures_changed(state, command)
+
+
+def _refusal_if_closures_changed(state: WriteModel, command: Correct | CorrectPlacements) -> Result | None:
+    """Keep a reopening from ending a closure that its sender has not seen."""
+    rooms = set(command.reopens)
+    if isinstance(command, CorrectPlacements):
+        rooms.update(closure.room for closure in command.closures if not closure.closes)
+        rooms.update(room for part in (*command.lifts, *command.restores) for room in part.rooms)
+    if not rooms:
+        return None
+    term = state.terms[command.term]
+    mask = term.catalog.mask(position for position, room in enumerate(term.catalog.ids) if room in rooms)
+    for position in positions_in(mask):
+        if (seq := term.last_changes.closure_seqs.get(position, 0)) > command.read_seq:
+            subject = f"the closures of room {term.catalog.ids[position]}"
+            return _refusal(command.transaction_id, ReasonCode.CLOSURES_CHANGED, subject, seq)
     return None
 
 
@@ -49,7 +67,8 @@ def bookings_named_by(command: Release | Correct | CorrectPlacements) -> list[tu
 
 def overtaking_seq(reason: str | None) -> int:
     """Return the event that a refusal of `refusal_if_overtaken` names, or 0 for the reason of any other reply."""
-    if isinstance(reason, DetailedReason) and reason.code in (ReasonCode.BOOKING_CHANGED, ReasonCode.DATES_CHANGED):
+    codes = ReasonCode.BOOKING_CHANGED, ReasonCode.DATES_CHANGED, ReasonCode.CLOSURES_CHANGED
+    if isinstance(reason, DetailedReason) and reason.code in codes:
         seq = reason.values.get("seq")
         return seq if isinstance(seq, int) else 0
     return 0

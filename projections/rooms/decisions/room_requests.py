@@ -223,7 +223,7 @@ def is_allowed_for_owner(state: WriteModel, command: Any, owner: str) -> bool:
     if (type(command) is Answer and not command.accept) or (type(command) is Release and not command.by_import):
         transactions = [] if command.faculty_id is None else [(command.faculty_id, command.transaction_id)]
     elif type(command) is CorrectPlacements:
-        if command.closes or command.reopens or command.closures or command.changes or command.dismisses:
+        if command.concerns_closures or command.changes or command.dismisses:
             return False
         transactions = [(faculty_id, transaction_id) for faculty_id, transaction_id, *_ in command.amendments]
     else:

@@ -38,7 +38,7 @@ Also allows spread requests, and more rooms than were granted for a booking with
 """
 
 SEVENTH_LEVEL: Final = 7
-"""Allows import answers under a list's name, with its choice of week numbers."""
+"""Allows import answers under a list's name, with its choice of week numbers, and `Corrected` version 5."""
 
 LOWEST_WRITTEN_LEVEL: Final = SIXTH_LEVEL
 """Decisions assume this level, so the primary raises a lower one before its first request."""

@@ -192,6 +192,15 @@ class EventExporter:
                 {"transaction_id": transaction_id_of(request_id), "faculty_id": faculty_id}
                 for faculty_id, request_id in record.dismissed
             ]
+        # The rooms that it closes itself are listed already.
+        closed_rooms = catalog.mask((*record.closed, *(closure[0] for closure in record.closures)))
+        vacated_rooms = tuple(room for room in record.vacates if not closed_rooms >> room & 1)
+        for name, rooms in (("vacates", vacated_rooms), ("refills", record.refills)):
+            if rooms:
+                body[name] = list(catalog.names(rooms))
+        for name, parts in (("lifts", record.lifts), ("restores", record.restores)):
+            if parts:
+                body[name] = [_closure_part_body(catalog, events.ClosureNamed(*part)) for part in parts]
         return body
 
     def _request_fields(self, record: events.Reserved | events.Denied, request_id: str | bytes) -> Body:
@@ -238,6 +247,10 @@ def _release_body(record: events.Released | events.Reinstated, request_id: str |
             "is_reversible": record.is_reversible,
         }
     return body | {name: value for name, value in optional_fields.items() if value}
+
+
+def _closure_part_body(catalog: Catalog, part: events.ClosureNamed) -> Body:
+    return {"seq": part.seq, "rooms": list(catalog.names(part.rooms)), **Period(part.hours, part.weeks).texts()}
 
 
 def _change_body(catalog: Catalog, change: events.PlacementMoved) -> Body:

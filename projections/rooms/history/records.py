@@ -19,7 +19,7 @@ from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.placements import Placements
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar, requested_times
-from projections.rooms.events import Released
+from projections.rooms.events import Corrected, Released
 
 
 class Requester(NamedTuple):
@@ -137,6 +137,16 @@ class ClosureChange(NamedTuple):
     closes: bool
 
 
+class ClosureLink(NamedTuple):
+    """Event `seq` lifted or restored the closure `closure_seq` of a single room at `times`."""
+
+    seq: int
+    room: int
+    closure_seq: int
+    times: Times
+    restores: bool
+
+
 class InternedValues[Value: Hashable]:
     """A table that stores each distinct value once and identifies it by its index."""
 
@@ -183,6 +193,8 @@ class TermRoomHistory:
     moved    for each position, the corrections that affected the room, in order
     shared   the positions of rooms that were ever allocated by the hour
     former   the positions that rooms had when they were renamed, by former name
+    vacated  the event and position of each single room that was emptied for a closure, possibly another term's
+    refills  the events that moved displaced sections back after another event had reopened their rooms
 
     A term without requests or closed rooms takes a new list in that list's order. The positions in `closure_changes`
     and `former` may therefore belong to other rooms by now. Resolve them with `latest_id` and `position_of`.
@@ -190,7 +202,8 @@ class TermRoomHistory:
 
     __slots__ = (
         "_calendars", "_catalogs", "_closed_mask_history", "_rename_seqs", "_stored_rename_seqs", "closed_seq",
-        "closure_changes", "former", "given", "moved", "name", "opened_seq", "shared",
+        "closure_changes", "closure_links", "former", "given", "moved", "name", "opened_seq", "refills", "shared",
+        "vacated",
     )  # fmt: skip
 
     def __init__(self, name: str, catalog: Catalog, opened_seq: int) -> None:
@@ -208,10 +221,17 @@ class TermRoomHistory:
         """The renames that a snapshot stores, because `restore_renames` could mistake them for another order."""
         self._closed_mask_history = [(opened_seq, 0)]
         self.closure_changes: list[ClosureChange] = []
+        self.closure_links: list[ClosureLink] = []
+        self.vacated: list[tuple[int, int]] = []
+        self.refills: list[int] = []
         self._calendars: list[tuple[int, TermCalendar]] = []
 
     def to_plain(self) -> Plain:
         """Return the term as plain data for `from_plain`. Catalogs are referenced by id."""
+        links = tuple(
+            (link.seq, link.room, link.closure_seq, link.times.spans, link.restores) for link in self.closure_links
+        )
+        link_fields = links, tuple(self.vacated), tuple(self.refills)
         return (
             self.name,
             self.opened_seq,
@@ -231,6 +251,7 @@ class TermRoomHistory:
             ),
             tuple((seq, calendar.to_plain()) for seq, calendar in self._calendars),
             *self._stored_rename_seqs,
+            *([link_fields] if any(link_fields) else ()),  # older logs keep their digests
         )
 
     @classmethod
@@ -250,6 +271,8 @@ class TermRoomHistory:
             calendars,
             *stored_rename_seqs,
         ) = plain
+        has_links = stored_rename_seqs and not isinstance(stored_rename_seqs[-1], int)
+        links, vacated, refills = stored_rename_seqs.pop() if has_links else ((), (), ())
         term = cls(name, catalogs[catalog_ids[0][1]], opened_seq)
         term.closed_seq = closed_seq
         term.former = dict(former_names)
@@ -266,6 +289,12 @@ class TermRoomHistory:
             ClosureChange(seq, room, Times(times), Times(scope), is_closing)
             for seq, room, times, scope, is_closing in closures
         ]
+        term.closure_links = [
+            ClosureLink(seq, room, closure_seq, Times(times), restores)
+            for seq, room, closure_seq, times, restores in links
+        ]
+        term.vacated = [(seq, room) for seq, room in vacated]
+        term.refills = list(refills)
         term._calendars = [(seq, TermCalendar.from_plain(*calendar)) for seq, calendar in calendars]
         return term
 
@@ -310,16 +339,38 @@ class TermRoomHistory:
         latest_times = {change.room: change.times for change in self.closure_changes if change.seq <= seq}
         return {room: times for room, times in latest_times.items() if times}
 
-    def change_closures(self, seq: int, closures: Mapping[int, Times], scopes: Mapping[int, Times]) -> None:
-        """Record the new closures of single rooms after a correction that closed or reopened them at `scopes`."""
+    def change_closures(
+        self, seq: int, closures: Mapping[int, Times], scopes: Mapping[int, Times], covered_rooms: int = 0
+    ) -> None:
+        """Record the new closures of single rooms after a correction that closed or reopened them at `scopes`.
+
+        In the bit set `covered_rooms`, it records a closure within others.
+        """
         old_closures = self.closures_at(seq)
         self.closure_changes += [
             ClosureChange(seq, room, times, scopes[room], closes=times.overlaps(scopes[room]))
             for room, times in closures.items()
-            if times != old_closures.get(room, NEVER)
+            if times != old_closures.get(room, NEVER) or covered_rooms >> room & 1
         ]
         closed_mask = sum(1 << room for room, times in closures.items() if times == ALWAYS)
         self.close(seq, closed_mask, sum(1 << room for room in closures) ^ closed_mask)
+
+    def link_closures(self, seq: int, correction: Corrected) -> None:
+        self.vacated += [(seq, room) for room in correction.vacates]
+        if correction.refills:
+            self.refills.append(seq)
+        for parts, restores in ((correction.lifts, False), (correction.restores, True)):
+            for closure_seq, rooms, hours, weeks in parts:
+                times = Times.during([(hours, weeks)])
+                self.closure_links += [ClosureLink(seq, room, closure_seq, times, restores) for room in rooms]
+
+    @property
+    def closure_records(self) -> list[ClosureChange | ClosureLink]:
+        return [*self.closure_changes, *self.closure_links]
+
+    def changes_closures(self, seq: int) -> bool:
+        """Return whether event `seq` recorded, lifted or restored a closure."""
+        return any(each.seq == seq for each in self.closure_records)
 
     @property
     def catalog(self) -> Catalog:

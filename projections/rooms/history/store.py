@@ -10,7 +10,12 @@ from typing import Any, Final, TypeAlias
 from es.codec import Batch, LogEntry, new_tuple
 from es.replication import events as kernel
 from projections.rooms import events
-from projections.rooms.correction_results import allocations_after, closure_scopes, closures_after
+from projections.rooms.correction_results import (
+    allocations_after,
+    closure_scopes,
+    closures_after,
+    rooms_with_covered_closure,
+)
 from projections.rooms.directory.events import DirectoryEvent, GrantsRevoked, LinkRedeemed, public_fields
 from projections.rooms.domain.catalog import LAB, Catalog, CatalogRows
 from projections.rooms.domain.periods import ALWAYS, NEVER
@@ -289,7 +294,9 @@ class RequestHistory(HistoryLookups):
         self.moves += [MoveRecord(self.seq, *move) for move in moves]
         old_closures = term.closures_at(self.seq)
         closures = closures_after(correction, term.catalog, lambda room: old_closures.get(room, NEVER))
-        term.change_closures(self.seq, closures, closure_scopes(correction, term.catalog))
+        covered_rooms = rooms_with_covered_closure(correction, term.catalog, lambda room: old_closures.get(room, NEVER))
+        term.change_closures(self.seq, closures, closure_scopes(correction, term.catalog), covered_rooms)
+        term.link_closures(self.seq, correction)
         closed_rooms = {room for room, is_closing, _, _ in correction.closures if is_closing}
         reopened_rooms = {room for room, is_closing, _, _ in correction.closures if not is_closing}
         counts = {

@@ -21,6 +21,7 @@ from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CONFIRMED
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.closures_in_force import closures_in_force
 from projections.rooms.queries.upcoming import upcoming_placements, upcoming_times
 lazy from projections.rooms.commands import PlacementChange
 
@@ -223,22 +224,14 @@ class PlacementQuery:
 
     def _closure_times_by_event(self) -> dict[int, dict[int, Times]]:
         """Return the times at which each room is closed, divided among the events that account for them."""
-        added_closures: dict[int, dict[int, Times]] = {}
-        scopes: dict[tuple[int, int], Times] = {}
-        for seq, room, times, scope, is_closing in self._term.closure_changes:
-            if seq <= self._seq:
-                earlier = {
-                    event: part & times for event, part in added_closures.get(room, {}).items() if part.overlaps(times)
-                }
-                added_closures[room] = earlier | ({seq: times - union(earlier.values())} if is_closing else {})
-                scopes[room, seq] = scope
-        # A later closure that is still in force replaces the reason of an earlier one wherever they overlap.
-        for room, parts in added_closures.items():
-            unexplained = union(parts.values())
+        closures = closures_in_force(self._term, self._seq)
+        # A later closure replaces the reason of an earlier one wherever they overlap.
+        for parts in closures.values():
+            explained = NEVER
             for seq in reversed(parts):
-                parts[seq] = unexplained & scopes[room, seq]
-                unexplained -= scopes[room, seq]
-        return added_closures
+                parts[seq] -= explained
+                explained |= parts[seq]
+        return closures
 
     def _correction_reason(self, seq: int) -> str:
         note = self._history.event_summary(seq)

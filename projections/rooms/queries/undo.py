@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import filterfalse
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, PlacementChange, RoomPeriod
 from projections.rooms.domain.accounts import account_of
@@ -29,6 +29,7 @@ from projections.rooms.events import Amended, Corrected
 from projections.rooms.history.booking import DISMISSED, Booking, BookingStep
 from projections.rooms.history.records import TermRoomHistory
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.closure_reversal import ClosureScopes, reverse_closures
 from projections.rooms.queries.effects import effects_of_event
 
 
@@ -46,10 +47,6 @@ class MeetingsEnded(UndoRefused):
 
 class PartOfBooking(UndoRefused):
     """Raised for the correction that completes a new booking. Without it, only the first few meetings would remain."""
-
-
-_ClosureScopes: TypeAlias = Mapping[int, tuple[bool, Times]]
-"""For each room, whether undo closes or reopens it, and at which times."""
 
 
 class _Reversal(NamedTuple):
@@ -141,13 +138,17 @@ def inverse_of(
     base = CorrectPlacements(transaction_id, term.name, actor, reason)
     period = times_between(history.moment(seq), now, term.calendar_at(history.seq))
     steps = [step for step in history.steps_at(seq) if step.kind != DISMISSED]
-    if not steps and "dismissed" in dict(note.body) and not any(each.seq == seq for each in term.closure_changes):
+    if not steps and "dismissed" in dict(note.body) and not term.changes_closures(seq):
         raise UndoRefused(f"event {seq} is a dismissal, which cannot be undone; request the room again instead")
     if now is not None and any(map(_skips_ended_meetings, steps)):
         raise MeetingsEnded(f"event {seq} left out the meetings that had ended when its booking was reinstated")
     whole_reversals = [_build_reversal(step, period) for step in steps]
     _check_room_positions_unchanged(term, seq)
-    whole_scopes = _closure_reversal(term, seq, history.seq)
+    closure_reversal = reverse_closures(history, term, seq)
+    if closure_reversal.conflict is not None:
+        later_seq, room = closure_reversal.conflict
+        raise _conflict_error(seq, later_seq, f"changed the closure of room {term.catalog.ids[room]}")
+    whole_scopes = closure_reversal.scopes
     whole_command = _build_command(base, term.catalog, whole_reversals, whole_scopes)
     _check_week_numbers(history, term, seq, whole_command)
     try:
@@ -166,7 +167,7 @@ def inverse_of(
     command = _build_command(base, term.catalog, reversals, scopes)
     if command == base != whole_command:
         raise MeetingsEnded(f"all meetings that event {seq} changed have ended")
-    return command
+    return closure_reversal.add_links(command, term.catalog, scopes)
 
 
 def follows_reinstatement(step: BookingStep) -> bool:
@@ -182,7 +183,7 @@ def _skips_ended_meetings(step: BookingStep) -> bool:
 
 
 def _build_command(
-    base: CorrectPlacements, catalog: Catalog, reversals: Sequence[_Reversal], scopes: _ClosureScopes
+    base: CorrectPlacements, catalog: Catalog, reversals: Sequence[_Reversal], scopes: ClosureScopes
 ) -> CorrectPlacements:
     changes = tuple(change for reversal in reversals for change in _reversal_changes(reversal))
     amendments = tuple(reversal.amendment for reversal in reversals if reversal.amendment is not None)
@@ -213,8 +214,8 @@ def with_ended_meetings(booking: Booking, former: BookingState, period: Times) -
 
 
 def _without_use_during(
-    history: RequestHistory, term: TermRoomHistory, scopes: _ClosureScopes, period: Times
-) -> _ClosureScopes:
+    history: RequestHistory, term: TermRoomHistory, scopes: ClosureScopes, period: Times
+) -> ClosureScopes:
     """Let a room that is closed again stay open from the first to the last meeting that ended in it in `period`."""
     calendar = term.calendar_at(history.seq)
     catalog = term.catalog
@@ -237,7 +238,7 @@ def _without_use_during(
 
 
 def _closure_fields(
-    catalog: Catalog, scopes: _ClosureScopes
+    catalog: Catalog, scopes: ClosureScopes
 ) -> tuple[tuple[str, ...], tuple[str, ...], tuple[RoomPeriod, ...]]:
     """Return the rooms to close and to reopen for the whole term, and the periods for all other rooms."""
     closes, reopens, room_periods = [], [], []
@@ -277,7 +278,7 @@ def _reversal_to(booking: Booking, target: BookingState) -> _Reversal:
 
 def _check_room_positions_unchanged(term: TermRoomHistory, seq: int) -> None:
     """Raise UndoRefused if a new list moved a room that the event closed or reopened, as it may in an unused term."""
-    for room in (change.room for change in term.closure_changes if change.seq == seq):
+    for room in (each.room for each in term.closure_records if each.seq == seq):
         if term.position_of(term.latest_id(room, seq)) != room:
             raise _conflict_error(seq, term.catalog_change_seqs[-1], "replaced the list of rooms")
 
@@ -345,25 +346,6 @@ def _check_capacity(corrected: Booking, current: Booking, moves: Iterable[Move])
             changes = [step.seq for step in current.timeline() if seats_of(step.before.requirements) != needed_seats]
             description = f"raised the enrollment of {current.name} to {needed_seats}"
             raise _conflict_error(corrected.seq, changes[-1], f"{description}; room {room.id} has {room.seats} seats")
-
-
-def _closure_reversal(term: TermRoomHistory, seq: int, now_seq: int) -> _ClosureScopes:
-    """Return what undo does to each room that the event closed or reopened."""
-    old_closures = term.closures_at(seq - 1)
-    current_closures = term.closures_at(now_seq)
-    reversed_closures = {}
-    for _, room, times, _, is_closing in (change for change in term.closure_changes if change.seq == seq):
-        scope = times - old_closures.get(room, NEVER) if is_closing else old_closures[room] - times
-        for later_change in reversed(term.closure_changes):
-            if (
-                current_closures.get(room, NEVER) != times
-                and later_change.seq > seq
-                and later_change.room == room
-                and later_change.scope.overlaps(scope)
-            ):
-                raise _conflict_error(seq, later_change.seq, f"changed the closure of room {term.catalog.ids[room]}")
-        reversed_closures[room] = not is_closing, scope
-    return reversed_closures
 
 
 def _check_rooms(

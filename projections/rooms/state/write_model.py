@@ -444,6 +444,7 @@ class WriteModel:
         reopened_mask = sum(1 << room for room in closures) ^ closed_mask
         limited_closures = {room: times for room, times in closures.items() if times and times != ALWAYS}
         term.correct(room_changes, closed_mask, reopened_mask, split, limited_closures)
+        term.last_changes.record_closures(record, closures, seq)
         self._store_admin_outcome(event, TermCommandOutcome(seq, term.number, None, record.changes))
 
     def _record_change(self, term: Term, transaction: TransactionKey, event: Event, seq: int) -> None:

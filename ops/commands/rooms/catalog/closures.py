@@ -30,7 +30,8 @@ from ops.services.bookings.correction_scope import InvalidCorrection
 from ops.services.closures.closing import plan_closure
 from ops.services.closures.closure_texts import lifted_closure_in_words
 from ops.services.closures.existing_closures import ExistingClosure, find_lifted_closures
-from ops.services.closures.reopening import describe_remaining_closures, is_closed_only_elsewhere, plan_reopening
+from ops.services.closures.lifting import ClosureChoice
+from ops.services.closures.reopening import describe_remaining_closures, plan_reopening, widen_to_other_terms
 from ops.services.closures.step_texts import step_in_words
 from ops.services.closures.steps import StepPlan
 from ops.services.logged_settings import current_configuration
@@ -123,6 +124,15 @@ def _close_across_terms(correction: TermCorrection, options: CorrectionOptions, 
     default=None,
     help="Move the sections that the closure displaced back, or leave them.",
 )
+@click.option(
+    "--closure",
+    "closures",
+    type=click.IntRange(1),
+    multiple=True,
+    metavar="SEQ",
+    help="Lift only the closure that this event recorded. Repeatable.",
+)
+@click.option("--all", "all_closures", is_flag=True, help="Lift every closure of the rooms on these dates.")
 @click.option("--across-terms", is_flag=True, help="Also reopen the rooms in other terms if this term has closed them.")
 @corrected_term_option
 @scope_options
@@ -130,6 +140,8 @@ def _close_across_terms(correction: TermCorrection, options: CorrectionOptions, 
 def reopen(
     rooms: tuple[str, ...],
     returns: bool | None,
+    closures: tuple[int, ...],
+    all_closures: bool,
     across_terms: bool,
     term: str | None,
     limits: ScopeOptions,
@@ -137,29 +149,34 @@ def reopen(
 ) -> None:
     """Reopen each closed ROOM, so that it can be allocated again.
 
-    The rooms open on these dates, whatever closed them; the output names each closure that is lifted. If only a year
-    or an overlapping term has closed the rooms, they are reopened there. If the closure displaced sections, you are
-    asked whether they return. Without a terminal they stay where they are, unless you pass --return.
+    If several closures cover these dates, the command lists them and changes nothing until you add --closure or
+    --all. A room stays closed wherever another closure covers it. If the closure belongs to a year or an overlapping
+    term, it is lifted there. If it displaced sections, you are asked whether they return; a meeting that was moved by
+    hand since does not. Without a terminal they stay where they are, unless you pass --return.
 
     \b
     Examples:
       aulario room reopen B-201 --reason "dry"
       aulario room reopen B-201 --from 2037-10-19 --until 2037-10-23 --return --reason finished
+      aulario room reopen B-201 --closure 412 --reason "painting finished"
     """
     if across_terms:
         _refuse_retry_options(options)
     sender = options.submission_options
-    correction = parse_room_correction(term, limits, options, reopens=rooms, returns=True)
+    choice = ClosureChoice(closures, all_closures)
+    correction = parse_room_correction(term, limits, options, reopens=rooms, lifts=choice, returns=True)
     log = local_log(options.cluster)
     config = current_configuration(options.cluster, log)
     history = log.current()
-    is_elsewhere = is_closed_only_elsewhere(history, correction, today())
     # A retry must get the first attempt's result, although that attempt has reopened the rooms in this term.
-    if across_terms or (is_elsewhere and not (options.transaction_id or options.read_seq)):
-        plan = plan_reopening(history, config, sender.actor, correction, options.reason, today())
+    is_retry = options.transaction_id or options.read_seq
+    wider_correction = correction if across_terms else widen_to_other_terms(history, correction, today())
+    if wider_correction is not None and not is_retry:
+        plan = plan_reopening(history, config, sender.actor, wider_correction, options.reason, today())
         if plan is not None:
             _reopen_across_terms(plan, correction.term, returns, options)
-    draft = draft_room_correction("room reopen", rooms, correction, limits, options)
+    flags = *(f"--closure {seq}" for seq in closures), "--all" if all_closures else ""
+    draft = draft_room_correction("room reopen", rooms, correction, limits, options, flags)
     command = draft.command
     assert isinstance(command, CorrectPlacements)
     lifted_closures = find_lifted_closures(history, command)
@@ -170,8 +187,7 @@ def reopen(
         draft = draft._replace(retry_command=draft.retry_command.replace("room reopen", "room reopen --return", 1))
     else:
         draft = draft._replace(command=command._replace(changes=()))
-    closures = describe_remaining_closures(history, correction, today())
-    remaining = [f"{text}; add --across-terms to reopen it there too" for text in closures]
+    remaining = describe_remaining_closures(history, correction, command, today())
     submit_correction(draft._replace(remaining_closures=remaining, lifted_closures=lifted_closures), sender)
 
 

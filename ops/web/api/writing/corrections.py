@@ -19,6 +19,7 @@ from ops.services.bookings import correct, times
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.correction_effects import applied_effects
 from ops.services.bookings.effect_records import SectionEffect, effect_records
+from ops.services.closures.lifting import ClosureChoice
 from ops.services.closures.reopening import describe_remaining_closures
 from ops.services.days import DayRange
 from ops.services.json_types import Input, Receipt, to_api_receipt
@@ -91,6 +92,12 @@ class Correction(Input):
     closes: _Rooms = ()
     move: Annotated[bool, Meta(description="Find rooms for the sections in `closes` that have no change.")] = False
     reopens: _Rooms = ()
+    closures: Annotated[
+        tuple[Annotated[int, Meta(ge=1)], ...],
+        Meta(max_length=ROOMS_MAX, description="Lift only the closures of `reopens` that these events recorded."),
+    ] = ()
+    all_closures: Annotated[bool, Meta(description="Lift every closure of `reopens` on these dates.")] = False
+    returns: Annotated[bool, Meta(description="Move the sections that the closures displaced back.")] = False
     first: FirstDay = msgspec.field(default=None, name="from")
     until: LastDay = None
     on: OneDay = None
@@ -131,7 +138,8 @@ async def correct_term(call: Call, parameters: CorrectionPath, body: Correction)
     attempt = Attempt(
         id=validate_name("id", parameters.id),
         reason=validate_name("reason", body.reason),
-        may_be_retry=bool(body.amendments) and not body.dry_run,  # only they become invalid by taking effect
+        # Only amendments and reopenings become invalid by taking effect.
+        may_be_retry=bool(body.amendments or body.reopens) and not body.dry_run,
     )
     plan = correct.plan_correction(api.history, call.person.actor, correction, attempt)
     command = plan.command
@@ -145,10 +153,12 @@ async def correct_term(call: Call, parameters: CorrectionPath, body: Correction)
         raise invalid_field_error(
             "body", f"the servers cannot accept this correction ({decoded_message.as_res().reason})"
         )
+    remaining_closures = describe_remaining_closures(api.history, correction, command, today()) if body.reopens else []
+    warning = "; ".join(remaining_closures) or None
     if body.dry_run:
         result = await preview_command(api, command._replace(transaction_id=str(uuid4())))
         assert isinstance(result.answer, TermChangeResult), "a refusal is raised"
-        return CorrectionResult(None, _applied_changes(result.answer.changes), effect_records(result.effects), None)
+        return CorrectionResult(None, _applied_changes(result.answer.changes), effect_records(result.effects), warning)
     record = partial(
         call.record_in_audit_trail, "corrected a term", term=command.term, id=parameters.id, reason=command.reason
     )
@@ -164,8 +174,6 @@ async def correct_term(call: Call, parameters: CorrectionPath, body: Correction)
     if seq and not was_event_caused_by_call(api.history, seq, digest, correction, command.reason):
         raise ApiError(409, f"this id was already used for another correction, event {seq}", code=CONFLICT)
     sections = effect_records(applied_effects(api.history, command, seq, today()))
-    remaining_closures = describe_remaining_closures(api.history, correction, today()) if command.reopens else []
-    warning = "; ".join(remaining_closures) or None
     return CorrectionResult(to_api_receipt(reply.receipt), _applied_changes(reply.changes), sections, warning)
 
 
@@ -189,6 +197,8 @@ def _parse_correction(api: ApiContext, body: Correction) -> correct.TermCorrecti
         closes=validate_names("closes", body.closes),
         move=body.move,
         reopens=validate_names("reopens", body.reopens),
+        lifts=ClosureChoice(body.closures, body.all_closures),
+        returns=body.returns,
         amendments=tuple(_parse_amendments(body)),
         restores=tuple(index for index, amendment in enumerate(body.amendments) if amendment.restore),
         allow_unplaced=body.allow_unplaced,

@@ -17,6 +17,7 @@ from ops.config.time_zone import current_moment, today
 from ops.services.bookings.correction_effects import applied_effects
 from ops.services.bookings.corrections import sections_in_correction
 from ops.services.closures.closure_texts import closure_name, lifted_closure_in_words
+from ops.services.closures.lifting import is_reopening_outdated
 from ops.services.closures.step_texts import page_step_in_words
 from ops.services.closures.steps import CorrectionStep, StepPlan, dry_run_steps
 from ops.text.refusals import translate_refusal
@@ -58,6 +59,7 @@ class PendingSteps:
 
     - `corrections`: the preview of each correction, by its transaction id
     - `done`: the event of each finished step, by its index; 0 if nothing had to change
+    - `is_outdated`: whether the rooms have changed since the preview, so that it can no longer be confirmed
     - `refusal`: the reply that stopped the plan. A started plan without one is waiting for an answer
     """
 
@@ -65,6 +67,7 @@ class PendingSteps:
     plan: StepPlan
     corrections: dict[str, PendingCorrection]
     is_started: bool = False
+    is_outdated: bool = False
     done: dict[int, int] = field(default_factory=dict)
     refusal: Res | None = None
 
@@ -184,12 +187,17 @@ class ClosureStepPages:
         form = await read_form(request)
         url = request.url.path
         if not pending.is_started:
+            if any(is_reopening_outdated(self._history, step.command) for step in pending.plan.corrections):
+                pending.is_outdated = True
+                return RedirectResponse(url, 303)
             plan = _with_form_choices(pending, form)
             # A step that fails leaves the earlier ones applied, so find what can be found before the first.
             if isinstance(refusal := await self._dry_run(plan), Res) and not pending.is_started:
                 has_chosen_rooms = pending.origin.kind == CLOSE and plan != pending.plan
-                form_url = url if has_chosen_rooms else pending.origin.url
-                return redirect_with_refusal(form_url, refusal, translations_for(request))
+                if has_chosen_rooms and not isinstance(await self._dry_run(pending.plan), Res):
+                    return redirect_with_refusal(url, refusal, translations_for(request))  # another room may be free
+                pending.is_outdated = refusal.status != UNAVAILABLE
+                return redirect_with_refusal(pending.origin.url, refusal, translations_for(request))
             if not pending.is_started:  # a second press may have started it meanwhile
                 pending.plan = plan
                 pending.is_started = True

@@ -25,6 +25,7 @@ from ops.services.bookings.correction_scope import CorrectionScope
 from ops.services.bookings.missing_rooms import plan_room_search
 from ops.services.bookings.undo import plan_undo
 from ops.services.closures.closure_texts import closure_name, lifted_closure_in_words
+from ops.services.closures.lifting import is_reopening_outdated
 from ops.text.actors import actor_in_words
 from ops.text.corrections import (
     closures_in_words,
@@ -64,7 +65,7 @@ from ops.web.views.default_scope import WHOLE_TERM_FIELD
 from ops.web.views.links import MEETING_PATH, day_url, request_url, undo_url, url_with_query
 from ops.web.views.localization import blocking_request, redirect_with_refusal, refusal_in_words
 from ops.web.views.selected_meeting import require_booking_from_url
-from projections.rooms.commands import OVERTAKEN, CorrectPlacements
+from projections.rooms.commands import NOT_FREE, OVERTAKEN, CorrectPlacements
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.periods import ALWAYS
 from projections.rooms.domain.term_calendar import parse_date
@@ -125,6 +126,8 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
         reason = clean_text(str(form.get("motivo", "")))
         if pending_correction.result_seq is not None:
             return _redirect_to_result(pending_correction, url)
+        if not pending_correction.is_sent and is_reopening_outdated(follower.history, pending_correction.command):
+            return await previews.preview_again(pending_correction, url)
         if pending_correction.origin.panel_url:
             reason = reason or pending_correction.command.reason
         if find_name_error(reason):
@@ -152,6 +155,12 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
         pending_correction.is_sent = answer is None
         if answer is not None and answer.code == OVERTAKEN:
             return await previews.preview_again(pending_correction, url)
+        # A room that the user chose on this page may be taken, and then another choice can still succeed.
+        is_as_previewed = command == pending_correction.command
+        if answer is not None and answer.code == NOT_FREE and is_as_previewed:
+            if origin.kind in (CLOSE, REOPEN):
+                return await previews.preview_again(pending_correction, url)
+            pending_correction.is_outdated = True
         return redirect_with_refusal(url, answer, translations_for(request))
 
     async def redirect_to_preview(
@@ -314,7 +323,7 @@ def _apply_form_choices(pending_correction: PendingCorrection, form: FormData) -
 def _has_effect(pending_correction: PendingCorrection) -> bool:
     command = pending_correction.command
     is_amended = any(not section.is_empty for section in pending_correction.sections)
-    has_rooms = command.changes or command.closes or command.reopens or command.closures
+    has_rooms = command.changes or command.concerns_closures
     return bool(has_rooms or is_amended or any(pending_correction.alternatives.values()))
 
 

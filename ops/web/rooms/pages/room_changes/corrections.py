@@ -7,7 +7,7 @@ from typing import Final
 from urllib.parse import urlencode
 from uuid import uuid4
 
-from starlette.datastructures import FormData
+from starlette.datastructures import FormData, QueryParams
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
@@ -23,6 +23,9 @@ from ops.services.bookings.correct import RoomMove, TermCorrection, plan_correct
 from ops.services.bookings.correction_scope import CorrectionScope, InvalidCorrection
 from ops.services.bookings.corrections import CorrectionBuilder
 from ops.services.closures.closing import plan_closure
+from ops.services.closures.closure_texts import numbered_closure_names
+from ops.services.closures.existing_closures import ExistingClosure
+from ops.services.closures.lifting import ClosureChoice, SeveralClosures
 from ops.services.closures.reopening import plan_reopening
 from ops.services.closures.steps import StepPlan
 from ops.services.days import DayRange
@@ -66,6 +69,9 @@ ACTS: Final = MOVE, SWAP, CLOSE, REOPEN
 LIMITS: Final = "desde", "hasta", "durante"
 """The fields that limit a correction: its first date, last date and weekly hours."""
 
+CLOSURE_FIELD: Final = "cierre"
+"""The checkboxes of the closures that a reopening lifts. Each value is the event that recorded one."""
+
 IN_USE: Final = "IN_USE"
 """A code used only by the pages, for an attempt to close occupied rooms without moving their occupants."""
 
@@ -103,7 +109,22 @@ def build_routes(
         if not rooms:
             _parse_limits(fields, translations_for(request))
             return False
-        return plan_steps(request, _parse_correction(fields, term, rooms, translations_for(request)), "") is None
+        correction = _parse_correction(fields, term, rooms, translations_for(request))
+        if action_name == REOPEN:
+            correction = replace(correction, lifts=ClosureChoice(is_all=True))
+        return plan_steps(request, correction, "") is None
+
+    def closures_to_choose(request: Request, term: str, rooms: Sequence[str]) -> Sequence[ExistingClosure]:
+        """Return the closures that the reopening in a form's URL meets, if the user must choose among them."""
+        try:
+            correction = _parse_correction(request.query_params, term, rooms, translations_for(request))
+            if correction.reopens and plan_steps(request, correction, "") is None:
+                plan_correction(history, signed_in_user(request).actor, correction, Attempt())
+        except SeveralClosures as error:
+            return error.closures
+        except InvalidInput:
+            pass  # the form names the problem
+        return ()
 
     def find_waiting_class(fields: Mapping[str, object]) -> Booking | None:
         """Return the class for which a move frees a room. The field `para` is its number, and never an address."""
@@ -118,6 +139,7 @@ def build_routes(
         selected_rooms = selections.get(fields.get("elegidas", "")) or fields.getlist("aula")
         if action_name not in ACTS or (action_name in (MOVE, SWAP) and not selected_rooms):
             raise HTTPException(404)
+        _require_permission(request, action_name)
         room_map = map_builder.get_room_map(requested_map.term)
         base = CorrectPlacements("", requested_map.term, "", "")
         problem = ""
@@ -129,6 +151,12 @@ def build_routes(
         except InvalidInput as error:
             problem = input_error_in_words(error, translate)
         departing_occupants = builder.occupants(selected_rooms[:1], meeting_at) if action_name in (MOVE, SWAP) else []
+        if departing_occupants:
+            try:
+                signed_in_user(request).actor.role_for([each.section.faculty_id for each in departing_occupants])
+            except Forbidden:
+                raise HTTPException(403, translate("correct.not_own")) from None
+        closures = closures_to_choose(request, base.term, selected_rooms) if action_name == REOPEN else ()
         if not problem:
             try:
                 if action_name in (MOVE, SWAP):
@@ -164,6 +192,9 @@ def build_routes(
             about=room_titles[0] if room_titles else "",
             choices=room_choices(action_name, room_map, map_builder, builder, departing_occupants, translate),
             swaps=builder.swaps_for(signed_in_user(request).actor, departing_occupants) if action_name == MOVE else (),
+            closures=numbered_closure_names(closures, translate),
+            closure_error=translate.table("correct.closure_errors").get(fields.get("mal", "")),
+            chosen_closures=_parse_closure_seqs(fields),
             id=fields.get("id") or str(uuid4()),
             reason=fields.get("motivo", ""),
             wrong=fields.get("mal"),
@@ -193,14 +224,15 @@ def build_routes(
             name: str(form.get(name, "")).strip()[:500] for name in ("cuando", "para", WHOLE_TERM_FIELD, *LIMITS)
         }
         fields |= {"quedan": "1"} if action_name == CLOSE and not form.get("mudar") else {}
-        return f"{PATH}?{urlencode({name: value for name, value in fields.items() if value})}"
+        query = [(name, value) for name, value in fields.items() if value]
+        query += [(CLOSURE_FIELD, str(seq)) for seq in _parse_closure_seqs(form)]
+        return f"{PATH}?{urlencode(query)}"
 
     async def submit_correction(request: Request) -> Response:
         """Preview the correction if the form has `vista` or `intercambio`, and otherwise apply it at once."""
         form = await read_form(request)
         translate = translations_for(request)
-        if signed_in_user(request).operator is None and form.get("accion") not in (MOVE, SWAP):
-            raise HTTPException(403)
+        _require_permission(request, form.get("accion"))
         room_map = (
             map_builder.get_room_map(str(form.get("periodo", "")))
             if map_builder.has_term(str(form.get("periodo", "")))
@@ -234,12 +266,16 @@ def build_routes(
         transaction_id = str(uuid4()) if is_preview else submission_id(form)
         try:
             correction = _parse_correction(form, room_map.term, rooms, translate)
+            if correction.reopens:
+                correction = replace(correction, lifts=ClosureChoice(_parse_closure_seqs(form)))
             if steps := plan_steps(request, correction, reason):
                 origin = CorrectionOrigin(action_name, _rooms_title(room_map, rooms, translate), url)
                 result = await step_pages.preview(origin, steps)
                 return redirect_with_refusal(url, result, translate) if isinstance(result, Res) else result
             planned = plan(replace(correction, seq=seq), Attempt(reason=reason, id=transaction_id, read_seq=seq))
         except InvalidInput as error:
+            if isinstance(error, InvalidCorrection) and error.field == "closures":
+                return RedirectResponse(f"{url}&mal={error.code}", 303)
             # The form finds the problem again and names it, unless the room has got an occupant since.
             is_unused = isinstance(error, InvalidCorrection) and error.code in ("unused", "unused_from_today")
             is_stale = is_swap or (is_unused and seq < history.seq)
@@ -293,10 +329,20 @@ def build_routes(
         return RedirectResponse(f"/aulas?{urlencode({'periodo': command.term, 'aula': room})}", 303)
 
     return [
-        PageRoute(PATH, show_correction_form, Access.STAFF),
+        PageRoute(PATH, show_correction_form, Access.FACULTIES),
         PageRoute(PATH, submit_correction, Access.FACULTIES, methods=["POST"]),
         *step_pages.routes,
     ]
+
+
+def _require_permission(request: Request, action_name: object) -> None:
+    if signed_in_user(request).operator is None and action_name not in (MOVE, SWAP):
+        raise HTTPException(403, translations_for(request)("correct.operators_only"))
+
+
+def _parse_closure_seqs(fields: FormData | QueryParams) -> tuple[int, ...]:
+    texts = (str(value)[:_NUMBER_CHARS_MAX] for value in fields.getlist(CLOSURE_FIELD))
+    return tuple(int(text) for text in texts if text.isascii() and text.isdecimal())
 
 
 def _parse_limits(fields: Mapping[str, object], translate: Translations) -> tuple[DayRange, Hours]:

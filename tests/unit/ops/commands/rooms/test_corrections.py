@@ -107,15 +107,15 @@ def test_dates_that_select_nothing_are_refused_in_both_languages(scope, message)
     assert message in raised.value.text(EN) != raised.value.text(ES)
 
 
-def test_displaced_sections_return_only_on_the_reopened_dates():
+def test_displaced_sections_return_only_on_the_reopened_dates_unless_moved_by_hand():
     campus = FallCampus(40, 40, 40)
     campus.book("Algebra", *MO_WE)
     done(campus, term(campus, TWO_WEEKS).close(["A-1"], move=True))
     done(campus, term(campus, CorrectionScope(october(21), october(21))).move("A-2", "A-3"))
     assert reopened(campus, ["A-1"], CorrectionScope(october(19), october(23))) == [
-        "Algebra: A-1 instead of A-2, October 19",
-        "Algebra: A-1 instead of A-3, October 21",
+        "Algebra: A-1 instead of A-2, October 19"
     ]
+    assert campus.days_in("Algebra", "A-3") == [october(21)]
     assert campus.days_in("Algebra", "A-2") == [october(12), october(14)]
 
 
