@@ -94,7 +94,7 @@ def outputs_agree(change):
     story, history = change.story, change.story.campus.history
     assert check_rooms(story.campus.driver.batches) == []
     if change.kind == "close_term":
-        return  # listings and feeds leave out a closed term
+        return  # listings leave out a closed term
     booked = [each for each in change.after if history.booking_by_number(each.number).answered_seq]
     coming = {(*each.time, room) for each in change.coming(booked) for room in each.rooms}
     for name, found in (("room week", _from_week()), ("allocations", _from_allocations())):

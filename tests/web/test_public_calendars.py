@@ -149,11 +149,16 @@ def test_only_a_client_with_the_current_tag_gets_a_304(campus):
     assert poll(first.etag).status == 200
 
 
-def test_subscription_empties_and_continues_in_the_next_term(campus):
+def test_subscription_keeps_a_closed_term_for_a_year_and_continues_in_the_next(campus, monkeypatch):
     campus.add("Soil A", "WE 14:00-16:00", seats=90)
     campus.correct(dismisses=((1, "Soil A"),))
     assert campus.events("Soil A") == []
+    past_events = campus.events(ALGEBRA)[:3]
+    campus.set_log_time("2027-03-10 12:00")
     campus.do(CloseTerm(TERM, OPERATOR, drops_meetings=True))
+    monkeypatch.setenv("AULARIO_NOW", "2028-03-09")
+    assert campus.events(ALGEBRA) == past_events
+    monkeypatch.setenv("AULARIO_NOW", "2028-03-10")
     assert campus.events(ALGEBRA) == []
     campus.set_dates("summer", "2027-06-07", "2027-06-11")
     campus.add(ALGEBRA, "MO 08:00-10:00", term="summer", transaction_id="summer")

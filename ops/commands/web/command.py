@@ -212,7 +212,7 @@ def new(room: str | None, building: str | None, program: str | None, directory: 
     warn_if_not_replicated(grants, is_shared, "the feed works")
     if _proxy_url(config) is None and local_web_interface(config).https_host is None:
         click.echo("The URL works only on this machine, because [web] has no proxy and no certificate.", err=True)
-    if not terms_shown_in_feeds(history):
+    if not terms_shown_in_feeds(history, kind):
         remedy = "see `aulario term dates` and `aulario term rules`"
         echo(f"warning: the feed is empty until an open term has dates and is published; {remedy}", err=True)
     warn_if_zone_is_unknown()

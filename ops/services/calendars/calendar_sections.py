@@ -1,8 +1,10 @@
 """Select the sections that a calendar shows."""
 
 from collections.abc import Collection, Iterable
+from datetime import timedelta
 from typing import Final, NamedTuple
 
+from ops.config.time_zone import today
 from ops.services.calendars.class_bookings import course_booking_numbers
 from projections.rooms.directory.grants import PERSON
 from projections.rooms.domain.catalog import Catalog
@@ -14,7 +16,7 @@ from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CONFIRMED
 from projections.rooms.history.records import TermRoomHistory
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.personal_bookings import personal_bookings, scheduled_among
+from projections.rooms.queries.personal_bookings import PersonalBooking, personal_bookings, scheduled_among
 from projections.rooms.queries.room_lookup import find_name_in_term, find_room
 from projections.rooms.queries.timetable import program_names
 
@@ -25,6 +27,8 @@ SECTION: Final = "section"
 
 NO_ROOM: Final = "Sin aula / No room"
 """The location of a meeting that has no room. A calendar application does not state its user's language."""
+
+_CLOSED_TERM_RETENTION: Final = timedelta(days=365)
 
 
 class ChangeStamp(NamedTuple):
@@ -123,27 +127,48 @@ def select_feed_sections(history: RequestHistory, kind: str, name: str) -> tuple
     """Return the sections of a room, building, program or person in all terms that feeds show."""
     if kind == PERSON:
         return _select_personal_sections(history, name)
-    terms = terms_shown_in_feeds(history)
+    terms = terms_shown_in_feeds(history, kind)
     if kind in (ROOM, BUILDING):
         return tuple(select_sections(history, term, **{kind: name}) for term in terms)
     numbers = course_booking_numbers(history, terms, name)
     return tuple(_select_sections_by_number(history, term, numbers) for term in terms)
 
 
+def personal_feed_bookings(history: RequestHistory, account: str) -> list[PersonalBooking]:
+    """Return a person's bookings in the terms that feeds show. Those of a closed term are as they were before."""
+    term_names = terms_shown_in_feeds(history, PERSON)
+    bookings = {booking.number: booking for booking in personal_bookings(history, account)}
+    for term in term_names:
+        if history.terms[term].closed_seq is not None:
+            for booking in history.bookings_of_instructor_in_term(term, account):
+                bookings[booking.number] = PersonalBooking(booking, account)
+    shown = (booking for _, booking in sorted(bookings.items()) if booking.term.name in term_names)
+    return [booking.at(booking.term.last_seq or history.seq) for booking in shown]
+
+
 def _select_personal_sections(history: RequestHistory, account: str) -> tuple[TermSections, ...]:
-    bookings = scheduled_among(history, personal_bookings(history, account))
+    bookings = scheduled_among(history, personal_feed_bookings(history, account))
     terms = []
-    for term in terms_shown_in_feeds(history):
+    for term in terms_shown_in_feeds(history, PERSON):
         sections = tuple(_build_calendar_section(booking) for booking in bookings if booking.term.name == term)
         terms.append(TermSections(history.terms[term].calendar_at(history.seq), sections))
     return tuple(terms)
 
 
-def terms_shown_in_feeds(history: RequestHistory) -> list[str]:
-    """Return the terms that feeds show: the open ones that have dates, and are not being prepared."""
+def terms_shown_in_feeds(history: RequestHistory, kind: str | None) -> list[str]:
+    """Return the terms that feeds of this kind show: the published ones that have dates.
+
+    Calendar applications delete the meetings that leave a feed, so a closed term stays for a year after its end. A
+    building's feed omits closed terms, because it is already the largest.
+    """
+    earliest_end = today() - _CLOSED_TERM_RETENTION
     term_names = []
     for name, term in history.terms.items():
-        if term.closed_seq is None and term.calendar_at(history.seq) and history.is_published(name):
+        calendar = term.calendar_at(history.seq)
+        if calendar is None or not history.is_published(name):
+            continue
+        closed = history.closing_moment(term, history.seq)
+        if closed is None or (kind != BUILDING and min(calendar.last, closed.day) >= earliest_end):
             term_names.append(name)
     return term_names
 

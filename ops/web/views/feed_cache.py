@@ -1,6 +1,7 @@
 """Compute calendar feeds in worker processes, and cache them, since all subscribers fetch the same change."""
 
 from collections.abc import Callable, Sequence
+from datetime import date
 from functools import partial
 from hashlib import sha256
 from importlib import import_module
@@ -10,13 +11,12 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 
 from ops.cluster.grants.model import AccessGrant
-from ops.config.time_zone import is_zone_unknown, zone_name
-from ops.services.calendars.calendar_sections import TermSections, select_feed_sections
+from ops.config.time_zone import is_zone_unknown, today, zone_name
+from ops.services.calendars.calendar_sections import TermSections, personal_feed_bookings, select_feed_sections
 from ops.web.forked_workers import ForkedWorkerPool
 from ops.web.server import translations_for
 from projections.rooms.directory.grants import PERSON
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.personal_bookings import personal_bookings
 lazy from ops.services.calendars.calendar_files import render_feed_calendar
 
 MEDIA_TYPE: Final = "text/calendar"
@@ -31,15 +31,16 @@ class FeedCache:
     def __init__(self, history: RequestHistory, university: str = "") -> None:
         self._history = history
         self._university = university
-        self._cached_etags: dict[tuple[str, str, int], str] = {}
+        self._cached_etags: dict[tuple[str, str, date, int], str] = {}
         self._contents_by_etag: dict[str, bytes] = {}
 
     async def entity_tag(self, feed: AccessGrant, workers: ForkedWorkerPool) -> str:
         """Return a feed's current ETag. It is derived from the input, so an unchanged feed need not be written."""
-        if (cached_tag := self._cached_etags.get((feed.subject, feed.name, self._history.seq))) is not None:
+        day = today()  # a closed term leaves the feeds without an event
+        if (cached_tag := self._cached_etags.get((feed.subject, feed.name, day, self._history.seq))) is not None:
             return cached_tag
         seq, tag = await self._run(self._compute_etag, feed, workers)
-        _store_with_eviction(self._cached_etags, (feed.subject, feed.name, seq), tag, _TAGS_MAX)
+        _store_with_eviction(self._cached_etags, (feed.subject, feed.name, day, seq), tag, _TAGS_MAX)
         return tag
 
     async def get_etag_and_content(self, feed: AccessGrant, tag: str, workers: ForkedWorkerPool) -> tuple[str, bytes]:
@@ -55,7 +56,7 @@ class FeedCache:
         self, job: Callable[[AccessGrant], Value], feed: AccessGrant, workers: ForkedWorkerPool
     ) -> Value:
         # Forking takes several times as long as writing one lecturer's feed.
-        if feed.subject == PERSON and len(personal_bookings(self._history, feed.name)) <= _UNFORKED_BOOKINGS_MAX:
+        if feed.subject == PERSON and len(personal_feed_bookings(self._history, feed.name)) <= _UNFORKED_BOOKINGS_MAX:
             return job(feed)
         return await workers.call(partial(job, feed))
 

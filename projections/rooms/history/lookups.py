@@ -151,6 +151,11 @@ class HistoryLookups(RoomOccupants):
             rows += index.get(account, ())
         return [self.booking(row) for row in sorted(rows)]
 
+    def bookings_of_instructor_in_term(self, term: str, account: str) -> list[Booking]:
+        """Like `bookings_of_instructor`, for one term, which may be closed."""
+        candidates = map(self.booking, sorted(self._name_index.rows_by_instructor(self, term, account)))
+        return [booking for booking in candidates if account in booking.requirements.instructors]
+
     def teaches_in_open_term(self, account: str) -> bool:
         """Return whether an account teaches a class, with or without a room, in a published term that is not closed."""
         for booking in self.bookings_of_instructor(account):

@@ -1,4 +1,4 @@
-"""Find a term's bookings by name or text, without reading all of them.
+"""Find a term's bookings by name, text or instructor, without reading all of them.
 
 The index only grows, so it may return too many rows but never too few. A term is indexed on first use, and afterwards
 only the rows of new events are added. Snapshots omit the index.
@@ -83,6 +83,10 @@ class NameIndex:
             rows.update(index.rows_by_key.get(name, ()))
         return rows
 
+    def rows_by_instructor(self, history: RequestColumns, term: str, account: str) -> set[int]:
+        index, rows = self._index_and_outdated_rows(history, term, _instructors)
+        return rows.union(index.rows_by_key.get(account, ()))
+
     def rows_by_text(self, history: RequestColumns, term: str, text: str) -> set[int]:
         index, rows = self._index_and_outdated_rows(history, term, _searched_texts)
         keys = list(index.rows_by_key)  # a copy, because the writer may add one
@@ -118,6 +122,10 @@ def _all_names(booking: Booking) -> list[str]:
         for name in requirements.further_names:
             names.update((name, name.rpartition(" ")[0]))
     return sorted(names)
+
+
+def _instructors(booking: Booking) -> list[str]:
+    return list(booking.requirements.instructors)
 
 
 def _searched_texts(booking: Booking) -> list[str]:

@@ -27,6 +27,11 @@ from tests.unit.rooms.spring_campus import OPERATOR, TERM, TODAY
 DETAILS = (("instructor", "Noether <i>"), ("title", "Rings"))
 
 
+class InlineWorkers:
+    async def call(self, function):
+        return function()
+
+
 class Site:
     """The pages and the API, called in this process, over the log of a `SpringCampus`."""
 

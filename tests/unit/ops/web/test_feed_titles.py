@@ -12,13 +12,9 @@ from ops.services.calendars.calendar_sections import ROOM, select_feed_sections
 from ops.web.views.feed_cache import FeedCache
 from projections.rooms.directory.grants import FEED, PERSON
 from projections.rooms.history.store import RequestHistory
+from tests.unit.ops.web.dated_site import InlineWorkers
 from tests.unit.ops.web.dated_site import set_clock as set_clock
 from tests.unit.rooms.spring_campus import SpringCampus
-
-
-class InlineWorkers:
-    async def call(self, function):
-        return function()
 
 
 @pytest.fixture

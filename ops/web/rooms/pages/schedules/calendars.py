@@ -117,7 +117,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, university:
             feeds=feeds,
             rename_note=rename_in_words(history, requested_room, selection.term, translations_for(request)),
             is_operator=is_operator,
-            has_feed_terms=bool(terms_shown_in_feeds(history)),
+            has_feed_terms=bool(terms_shown_in_feeds(history, next(iter(selection.names), None))),
             **defaults | values,
         )
 

@@ -9,7 +9,7 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
-from ops.config.time_zone import zone_name
+from ops.config.time_zone import today, zone_name
 from ops.services.calendars.calendar_events import CalendarEvent
 from ops.services.calendars.calendar_sections import PROGRAM, ROOM, SECTION, terms_shown_in_feeds
 from ops.services.calendars.class_bookings import was_ever_published
@@ -65,7 +65,9 @@ def render_calendar_file(
     parts = []
     for name in names:
         build_part = partial(_build_part, history, chosen_term, _KINDS[parameter], name)
-        parts.append(cache.get(("calendar", chosen_term, parameter, name), build_part, _CalendarPart.size_in_bytes))
+        parts.append(
+            cache.get(("calendar", chosen_term, parameter, name, today()), build_part, _CalendarPart.size_in_bytes)
+        )
     if not any(part.is_known for part in parts):
         raise HTTPException(404, translations_for(request)("week.none_such", name=", ".join(names)))
 
@@ -84,7 +86,7 @@ def render_calendar_file(
 
 
 def _build_part(history: RequestHistory, chosen_term: str | None, kind: str, name: str) -> _CalendarPart:
-    terms = [chosen_term] if chosen_term else terms_shown_in_feeds(history)
+    terms = [chosen_term] if chosen_term else terms_shown_in_feeds(history, kind)
     events = select_public_events(history, terms, kind, name)
     # A subscription must outlast a term without the class, but a mistyped name gets an error.
     is_known = events is not None or (not chosen_term and _was_ever_shown(history, kind, name))
