@@ -176,7 +176,9 @@ class Lifecycles:
         term = self._open_term()
         if len(self._terms) < 2:
             raise NotApplicable
-        _, seq = self._send(commands.CloseTerm(term, OPERATOR, drops_meetings=True))
+        answer, seq = self._send(commands.CloseTerm(term, OPERATOR))
+        if answer.code == commands.MEETINGS_AHEAD:
+            _, seq = self._send(commands.CloseTerm(term, OPERATOR, drops_meetings=True))
         self._terms.remove(term)
         for request in self._with("held", "confirmed"):
             if request.command.term == term:
