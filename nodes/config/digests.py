@@ -32,6 +32,7 @@ def server_digests(config: ClusterConfig) -> dict[str, str]:
     """Return `process_digests`, and the digests of the settings on which a primary's answers depend."""
     return process_digests(config) | hash_settings(
         {
+            "sample_rooms": config.sample_rooms,
             "preferred": config.preferred,
             "min_copies": config.min_copies,
             "term": config.term,

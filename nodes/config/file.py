@@ -148,7 +148,9 @@ def render_toml(config: ClusterConfig, root: Path, *, for_editing: bool = False)
     pairs = partial(_render_toml_assignments, root=root)
     terms = [] if config.terms is None else [f"terms = {_render_toml_list(config.terms, root)}"]
     timing = _render_editable_timing(config.timing) if for_editing else pairs(config.timing)
-    lines = [*pairs(config), *terms, "", "[timing]", *timing, "", "[limits]", *pairs(config.limits)]
+    # Release 0.11.0 refuses an unknown key, and may have to read this file during a rolling upgrade.
+    scalars = [line for line in pairs(config) if line != "sample_rooms = true"]
+    lines = [*scalars, *terms, "", "[timing]", *timing, "", "[limits]", *pairs(config.limits)]
     for server in config.servers:
         lines += ["", "[[servers]]", *pairs(server)]
     lines += ["", "[witness]", *pairs(config.witness)]
@@ -372,6 +374,9 @@ def _build_cluster_config(layers: list[_ConfigLayer], root: Path, names: Mapping
         scalars |= validate_table(present, "", TOP_SCALARS)
     timing = _merge_timing(layers)
     base_port = scalars.get("base_port")
+    sample_rooms = scalars.get("sample_rooms", True)
+    if not sample_rooms:
+        names = {}
     default = single_host_config(root, cluster_id="aulario", base_port=base_port, names=names)
     servers = _parse_servers(file["servers"], root, base_port) if "servers" in file else default.servers
     faculties = (
@@ -393,6 +398,7 @@ def _build_cluster_config(layers: list[_ConfigLayer], root: Path, names: Mapping
         workers_for=scalars.get("workers_for", "lbb"),
         catalog=None if catalog is None else root / catalog,
         catalog_reserves_rooms=scalars.get("catalog_reserves_rooms", True),
+        sample_rooms=sample_rooms,
         base_port=base_port,
         limits=_merge_limits(layers),
         terms=scalars.get("terms"),

@@ -410,6 +410,12 @@ TOP_SCALARS: Mapping[str, ConfigKey] = {
         "whether a faculty column in `catalog` [reserves rooms](../use/lists.md#rooms-of-a-faculty); "
         "`false` ignores it",
     ),
+    "sample_rooms": ConfigKey(
+        _check_flag,
+        "`true` or `false`",
+        "whether requests [may book the sample rooms](#terms-that-take-requests) until the cluster has real ones, and "
+        "faculties have sample names and programs by default. `aulario init --machine` writes `false`",
+    ),
     "time_zone": ConfigKey(
         _check_time_zone,
         "IANA name, such as `America/Bogota`",

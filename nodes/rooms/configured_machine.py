@@ -21,6 +21,7 @@ def create_machine(config: ClusterConfig, catalog: Catalog) -> RoomsMachine:
         hold_ms=config.timing.ack_timeout_ms,
         terms=None if config.terms is None else frozenset(config.terms),
         calendars=configured_calendars(config),
+        allows_sample_rooms=config.sample_rooms,
         today=partial(date_of, local_time),
         local_time=local_time,
         time_in_zone=current_time,

@@ -146,6 +146,7 @@ def prepare_cluster(
     rooms: str | None = None,
     engine: bool = False,
     one_round_trip: bool = True,
+    sample_rooms: bool = True,
     overrides: Mapping[str, object],
 ) -> ClusterConfig:
     """Return the configuration for `directory` with this run's options applied, creating the cluster if needed.
@@ -159,13 +160,14 @@ def prepare_cluster(
     rooms            the text of a new cluster's catalog
     engine           store a new cluster's log in a NATS server on this host
     one_round_trip   False turns the setting off; True turns it on only in a new cluster
+    sample_rooms     whether a new cluster may book the sample rooms, and has the sample faculties
 
     Raise OSError or ConfigError, the latter also if the directory holds cluster data but no configuration.
     """
     directory = directory.absolute()
     path = config_path(directory)
     if not path.exists():
-        names = sample_faculty_names()
+        names = sample_faculty_names() if sample_rooms else {}
         local_config = single_host_config(
             directory,
             cluster_id=f"aulario-{os.urandom(4).hex()}",
@@ -183,6 +185,7 @@ def prepare_cluster(
             cluster_id=local_config.cluster_id,
             term=term_name_for_date(datetime.now(UTC).astimezone().date()),
             catalog=None if rooms is None else directory / ROOMS_FILE,
+            sample_rooms=sample_rooms,
             servers=local_config.servers,
             min_copies=min_copies or 1,
             witness=local_config.witness,
@@ -285,7 +288,7 @@ def build_new_faculty_config(
 
 def _faculty_configs(config: ClusterConfig, directory: Path, count: int) -> tuple[FacultyConfig, ...]:
     faculties_by_id = {faculty.id: faculty for faculty in config.faculties}
-    names = sample_faculty_names()
+    names = sample_faculty_names() if config.sample_rooms else {}
     return tuple(
         faculties_by_id.get(i) or build_new_faculty_config(config, directory, i, names.get(i))
         for i in range(1, count + 1)

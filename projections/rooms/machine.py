@@ -80,6 +80,7 @@ class RoomsMachine:
         bounds: Quotas = Quotas(),  # noqa: B008 - immutable
         terms: frozenset[str] | None = None,
         calendars: Mapping[str, TermCalendar] | None = None,
+        allows_sample_rooms: bool = True,
         today: Callable[[int], date] | None = None,
         local_time: Callable[[int], datetime] | None = None,
         time_in_zone: Callable[[tzinfo, int], datetime] = log_time_in,
@@ -96,6 +97,7 @@ class RoomsMachine:
             today=today,
             local_time=local_time,
             is_zone_unknown=is_zone_unknown,
+            allows_sample_rooms=allows_sample_rooms,
         )
         self._time_in_zone = time_in_zone
         self.inventory = WriteModel()

@@ -66,6 +66,8 @@ class Machines:
         self._profile = profile
         self._running: dict[str, subprocess.Popen[bytes]] = {}
         self._numbers = count()
+        # Most tests need no room list. The checkout of an earlier release has the samples without this option.
+        self.adds_sample_rooms = "--sample-rooms" in (checkout / "ops/commands/cluster/configuration.py").read_text()
         for name in ADDRESSES:
             self.home(name).mkdir()
 
@@ -88,6 +90,8 @@ class Machines:
 
     def run(self, machine: str, command: str) -> str:
         """Run a command that must succeed, and return its output. A long-running one is left running."""
+        if self.adds_sample_rooms and command.startswith("aulario init") and "--machine" in command:
+            command += " --sample-rooms"
         program, *arguments = shlex.split(command)
         if program == "scp":
             self._copy(machine, *arguments[-2:])

@@ -8,6 +8,7 @@ NIGHTLY = "aulario import list.csv --faculty 1 --release-missing --yes"
 
 def test_success_on_one_machine_clears_a_refusal_on_the_other(tmp_path):
     with machines_in(tmp_path) as machines:
+        machines.adds_sample_rooms = False
         machines.install()
         machines.wait_until_ready()
 
@@ -18,6 +19,16 @@ def test_success_on_one_machine_clears_a_refusal_on_the_other(tmp_path):
 
         def failing():
             return [server["jobs"].get("import", {}).get("failing") for server in machines.status()["servers"]]
+
+        # A cluster that was installed as in the guide has no rooms yet.
+        assert (send("a", 24), machines.allocations("a")) == (1, [])
+        for listing in ("aulario today", "aulario room list"):
+            assert "--rooms FILE" in machines.attempt("a", listing).stderr
+        (machines.home("a") / "rooms.csv").write_text(
+            "Room,Seats\n" + "".join(f"R{number},30\n" for number in range(24))
+        )
+        machines.run("a", f"aulario term open {machines.config().term} --rooms rooms.csv --yes")
+        assert "--rooms FILE" not in machines.attempt("a", "aulario today").stderr
 
         assert (send("a", 24), send("a", 3)) == (0, 1)
         wait_for(lambda: failing() == [True, True], "both servers to report the refusal")

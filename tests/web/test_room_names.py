@@ -15,7 +15,7 @@ from ops.services.terms.renames import RoomListChange
 from ops.services.terms.room_names import RoomNames
 from ops.services.terms.years import Year, merge_room_lists, plan_year_opening
 from ops.text.translations import get_translations
-from projections.rooms.domain.catalog import Catalog, Room
+from projections.rooms.domain.catalog import Catalog, Room, default_catalog
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.years import last_day_of_year
 from tests.process.running_cluster import aulario
@@ -240,3 +240,7 @@ def test_a_year_takes_the_names_of_the_terms_that_it_overlaps(site, registrar):
 )
 def test_a_merged_list_has_each_space_once(rooms, other_rooms, merged):
     assert merge_room_lists([catalog_of(*rooms), catalog_of(*other_rooms)], RoomNames()).ids == merged
+
+
+def test_a_merged_list_never_mixes_sample_rooms_with_real_ones():
+    assert merge_room_lists([default_catalog(), catalog_of("A")], RoomNames()).ids == ("A",)

@@ -294,6 +294,8 @@ class ClusterConfig:
     logged: LoggedSettings = field(default=LoggedSettings(), compare=False)
     mail: MailConfig | None = None
     min_copies: int = 1
+    sample_rooms: bool = True
+    """Whether requests may book the sample rooms until the cluster has real ones."""
 
     def __post_init__(self) -> None:
         if self.terms is not None and self.term not in self.terms:

@@ -68,6 +68,7 @@ lazy from ops.log.subprocess_reader import call_in_child_process
     help="With --machine: keep the log in this NATS server. Repeat it for each one.",
 )
 @click.option("--nats-credentials", type=FILE_THERE, help="With --nats: the credentials file of the NATS account.")
+@click.option("--sample-rooms", is_flag=True, help="With --machine: keep the sample rooms and faculties, for a trial.")
 @click.option(
     "--servers", type=click.IntRange(SERVERS_MIN, MEMBERS_MAX), help="Number of servers in a new cluster (default: 2)."
 )
@@ -92,6 +93,7 @@ def init(
     key: Path | None,
     nats_urls: tuple[str, ...],
     nats_credentials: Path | None,
+    sample_rooms: bool,
     servers: int | None,
     min_copies: int | None,
     base_port: int | None,
@@ -107,7 +109,8 @@ def init(
     An existing aulario.toml is never changed, and options that conflict with it are rejected.
 
     With --machine, write a bundle for each machine instead, to the current directory unless --dir is given; see
-    aulario join. The faculties run beside the witness, which by default runs beside the last server.
+    aulario join. The faculties run beside the witness, which by default runs beside the last server. Such a
+    cluster refuses requests until you import its rooms.
 
     \b
     Examples:
@@ -134,6 +137,7 @@ def init(
     if hosts:
         if only is not None or systemd:
             raise click.UsageError("--only and --systemd cannot be used with --machine; pass --systemd to aulario join")
+        options["sample_rooms"] = sample_rooms
         is_default = click.get_current_context().get_parameter_source("directory") is ParameterSource.DEFAULT
         create_bundles(Path() if is_default else directory, hosts, nats_urls, nats_credentials, https_files, **options)
         return

@@ -58,6 +58,11 @@ def create_bundles(
         print_notes(notes)
     click.echo(f"cluster {config.cluster_id}")
     print_bundles(bundles)
+    if not config.sample_rooms:
+        echo(
+            "then load your rooms with `aulario term open TERM --rooms FILE`; until then, requests are refused",
+            err=True,
+        )
 
 
 def print_bundles(bundles: Mapping[Path, ClusterMachine], join_options: str = "") -> None:

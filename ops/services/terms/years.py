@@ -179,8 +179,7 @@ def _merge_rooms_of_terms(history: RequestHistory, year: Year, overlapping: Sequ
     catalogs = [history.terms[name].catalog for name in overlapping]
     if any(names.matches(source, catalog) for catalog in catalogs):
         # The source does not overlap the year, so the names in the terms that do must prevail.
-        real_catalogs = [catalog for catalog in catalogs if not catalog.is_sample]
-        return merge_room_lists([*real_catalogs, source], names)
+        return merge_room_lists([*catalogs, source], names)
     return merge_room_lists([source, *catalogs], names)
 
 
@@ -238,11 +237,12 @@ def find_year_additions(
 
 
 def merge_room_lists(catalogs: Iterable[Catalog], names: RoomNames) -> Catalog:
-    """Return the rooms of the first catalog, and those that only later ones have. Later sample rooms are omitted.
+    """Return the rooms of the first catalog, and those that only later ones have.
 
-    A room keeps the first of its names.
+    A room keeps the first of its names. Sample rooms are omitted if there are real ones, because requests could book
+    them in a mixed list.
     """
-    base, *others = catalogs
+    base, *others = sorted(catalogs, key=lambda catalog: catalog.is_sample)
     merged = Catalog.in_given_order(base.current_rooms)
     for catalog in others:
         if not catalog.is_sample:

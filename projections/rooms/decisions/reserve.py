@@ -71,6 +71,7 @@ class DecisionSettings:
     Events record the outcome of each decision, so replay does not need it. `terms` lists the terms that requests may
     name; None allows any. The first request for a term opens it, with its dates from `calendars` if there are any.
     `today` converts a log time to the cluster's date; without it, the primary knows only the dates in messages.
+    Without `allows_sample_rooms`, the sample rooms are refused even before the cluster has real ones.
     """
 
     catalog: Catalog
@@ -81,6 +82,7 @@ class DecisionSettings:
     calendars: Mapping[str, TermCalendar] | None = None
     today: Callable[[int], date] | None = None
     local_time: Callable[[int], datetime] | None = None
+    allows_sample_rooms: bool = True
     first_unlocked_day: str = ""
     """Set for a request without meeting times in a term whose past is locked."""
     is_zone_unknown: bool = False
@@ -248,7 +250,7 @@ def _term_refusal_reason(state: WriteModel, settings: DecisionSettings, name: st
     if not (is_configured or (term and term.is_listed) or name == state.directory.current_term):
         suffix = "is not listed in the configuration (terms)"
         return term_reason("the term (semester)", name, suffix, _sorted_terms(settings.terms))
-    if not term_admission.has_real_rooms(state, settings.catalog):
+    if settings.allows_sample_rooms and not term_admission.has_real_rooms(state, settings.catalog):
         return None  # trials and the reference load make up their terms
     if term is None and name not in (settings.terms or ()):
         similar_term = term_admission.find_similar_known_term(state, name, settings.calendars or ())

@@ -10,6 +10,7 @@ import click
 from ops.commands.log.options import at_option, log_options
 from ops.commands.log.queries import listed_history
 from ops.commands.rooms.listings.closed_term_note import print_closed_term_note
+from ops.commands.rooms.listings.sample_room_note import print_sample_room_note
 from ops.commands.rooms.options.default_term import default_term, find_config_for_log, term_option
 from ops.commands.rooms.options.meeting_times import parse_times_option
 from ops.commands.rooms.options.viewed_day import whole_term_option
@@ -133,6 +134,7 @@ def list_rooms(
         print_rows(selected_rows, COLUMNS, output)
     else:
         _print_rooms(selected_rows, output)
+    print_sample_room_note(cluster, history, term_name)
 
 
 def _room_rows_for_term(history: RequestHistory, term: str, hours: Hours, today: date | None) -> list[dict[str, Any]]:

@@ -14,6 +14,7 @@ from ops.commands.log.options import at_option, log_options
 from ops.commands.log.queries import listed_history
 from ops.commands.rooms.listings.import_status import print_import_lines
 from ops.commands.rooms.listings.question_rows import ROW_LEFT_OUT, ROW_NOT_APPLIED, left_out_rows, question_rows
+from ops.commands.rooms.listings.sample_room_note import print_sample_room_note
 from ops.commands.rooms.options.default_term import default_term, find_config_for_log
 from ops.commands.rooms.options.known_faculty import require_known_faculty
 from ops.commands.terminal.options import NAME
@@ -98,6 +99,7 @@ def today(
     history = listed_history(cluster, at)
     require_known_faculty(faculty_id, cluster, history)
     overviews = _read_overviews(history, cluster, term, on, at)
+    print_sample_room_note(cluster, history, overviews[0].term)
     further = [] if free or term else _further_overviews(history, overviews, faculty_id, translate)
     overviews += further
     requests = () if free else history.pending_requests(term, None if faculty_id is None else {faculty_id})

@@ -11,6 +11,7 @@ from nodes.process.exporter import HttpExporter, build_registry
 from nodes.replication.datadir import load_rebuild_challenge
 from ops.cluster.session_key import read_session_key
 from ops.config.directory import load_next_start_config
+from ops.config.sample_faculties import sample_faculty_names
 from ops.lab.scratch_directory import find_free_base_port
 from tests.unit.ops.cluster.machine_homes import (
     FORMAT_1,
@@ -52,6 +53,18 @@ def test_each_machine_has_only_its_own_secrets_and_all_public_keys(installed):
     for name in ("a", "b", "witness"):
         assert allowed_in(installed / name) == set(every_key)
         assert (installed / f"{name}.bundle").stat().st_mode & 0o777 == 0o600
+
+
+def test_cluster_on_several_machines_has_samples_only_on_request(installed, tmp_path):
+    def samples(directory):
+        config = load_next_start_config(directory)
+        return config.sample_rooms, [(faculty.name, len(faculty.programs)) for faculty in config.faculties]
+
+    assert samples(installed / "b") == (False, [("Facultad 1", 0)])
+    run(tmp_path, "init", A, B, "--faculties", 1, "--sample-rooms")
+    run(tmp_path, "join", "a.bundle")
+    assert samples(tmp_path / "cluster") == (True, [(sample_faculty_names()[1].name, 5)])
+    assert "sample_rooms" not in (tmp_path / "cluster/aulario.toml").read_text()  # as in release 0.11.0
 
 
 def test_each_machine_gets_the_units_of_its_own_processes(installed):

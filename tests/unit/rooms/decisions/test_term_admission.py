@@ -37,6 +37,15 @@ def test_new_cluster_with_sample_rooms_takes_any_term():
         assert isinstance(ask(driver, term), Proposal)
 
 
+def test_cluster_without_sample_rooms_takes_requests_only_after_a_room_list():
+    driver = cluster(allows_sample_rooms=False)
+    assert refusal(driver, "2031-1") == "term 2031-1 is not open; import its rooms with `aulario term open`"
+    driver.do(SetTermDates("dates", "2031-1", OPERATOR, "2031-02-03", "2031-05-30"))
+    assert "import its rooms with `aulario term open`" in refusal(driver, "2031-1")
+    import_rooms(driver, "2031-1")
+    assert isinstance(ask(driver, "2031-1"), Proposal)
+
+
 def test_unopened_term_is_refused_with_the_open_terms():
     driver = cluster()
     import_rooms(driver, "2031-1")
