@@ -39,7 +39,7 @@ def test_new_cluster_with_sample_rooms_takes_any_term():
 
 def test_cluster_without_sample_rooms_takes_requests_only_after_a_room_list():
     driver = cluster(allows_sample_rooms=False)
-    assert refusal(driver, "2031-1") == "term 2031-1 is not open; import its rooms with `aulario term open`"
+    assert ask(driver, "2031-1").reason == "term 2031-1 is not open; import its rooms with `aulario term open`"
     driver.do(SetTermDates("dates", "2031-1", OPERATOR, "2031-02-03", "2031-05-30"))
     assert "import its rooms with `aulario term open`" in refusal(driver, "2031-1")
     import_rooms(driver, "2031-1")
