@@ -62,6 +62,7 @@ FOR_OWN_FACULTY = {
     "reschedule a meeting": Attempt("GET", "/reunion/horario", f"{MEETING}&vista=1&desde=16:00&hasta=17:00"),
     "move": Attempt("POST", "/aulas/corregir", f"{CORRECTION}&accion=mover&aula={{room}}&elegida=A-3&hasta=2026-09-30"),
     "undo": Attempt("GET", "/registro/{amendment}/deshacer"),
+    "undo a release": Attempt("POST", "/registro/{release}/restablecer"),
     "undo an import": Attempt("POST", "/importaciones/{import_id}/deshacer"),
     "import": Attempt("POST", "/pedir/lista", "periodo={term}", SECTIONS + "{faculty},Law,10,Fr 12-14"),
     "import a change": Attempt("POST", "/pedir/lista", "periodo={term}", SECTIONS + "{faculty},{course},10,Fr 12-14"),
@@ -185,6 +186,10 @@ class Scene(dict):
 
     def _amendment(self):
         carry_out(self._operator, Attempt("POST", "/solicitudes/{booking}/cambiar", "inscritos=11"), self)
+        return self._writer.last_seq()
+
+    def _release(self):
+        carry_out(self._operator, FOR_OWN_FACULTY["release"], self)
         return self._writer.last_seq()
 
     def _swap(self):

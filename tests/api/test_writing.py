@@ -28,6 +28,8 @@ def test_token_without_write_permission_is_refused_on_every_write_route(api, wri
     term = writer.term
     booked = writer.request("booked")
     writer.request("held", hold=True)
+    writer.request("released", hours=["SA 12:00-14:00"])
+    writer.call("DELETE", writer.path("released") + "?reason=canceled")
     row = {"faculty": 1, "program": "Art", "hours": "Tu 8-10"}
     request_body = {"program": "Art", "term": term, "hours": ["WE 08:00-10:00"]}
     question_path, question_answer = raise_question(api, writer)
@@ -51,6 +53,7 @@ def test_token_without_write_permission_is_refused_on_every_write_route(api, wri
         "request_rooms": [(writer.path("new"), request_body), (writer.path("new-hold"), request_body | {"hold": True})],
         "answer_hold": [(writer.path("held") + "/answer", {"accept": True})],
         "release_rooms": [(writer.path("booked") + "?reason=canceled", None)],
+        "undo_release": [(writer.path("released") + "/release?reason=mistake", None)],
         "correct_term": [(f"/corrections/{term}", {"term": term, "reason": "repairs", "closes": ["A-3"]})],
     }
     writes = [
@@ -318,3 +321,22 @@ def test_missing_rights_are_reported_before_invalid_input(api, writer):
 def test_closure_on_a_day_outside_the_term_is_refused_even_under_a_used_id(writer):
     writer.correct("c", closes=["A-2"])
     assert writer.correct("c", closes=["A-3"], on="2030-01-01", status=422)["field"] == "on"
+
+
+def test_release_is_undone_once_its_room_is_free_again(api, writer):
+    booked = writer.request("booked")
+    path = writer.path("booked")
+    writer.call("DELETE", f"{path}?reason=canceled")
+    assert writer.request("rival", program="Rival")["rooms"] == booked["rooms"]
+    undo_path = f"{path}/release?reason=mistake"
+    for query in "&dry_run=true", "":
+        problem = writer.call("DELETE", undo_path + query, status=409)
+        assert problem["code"] == "NOT_FREE" and "Rival" in problem["detail"]
+
+    writer.call("DELETE", writer.path("rival") + "?reason=canceled")
+    preview = writer.call("DELETE", f"{undo_path}&dry_run=true")
+    result = writer.call("DELETE", undo_path, token=api.token("faculty:1"))
+    assert result["sections"] == preview["sections"] != [] and result["receipt"]["seq"] == writer.last_seq()
+    assert writer.request("booked")["status"] == "ACCEPTED"
+    assert writer.call("DELETE", undo_path) == {"term": writer.term, "sections": [], "receipt": None}
+    writer.call("DELETE", writer.path("unknown") + "/release?reason=mistake", status=404)

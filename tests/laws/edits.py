@@ -68,7 +68,7 @@ class Edits:
     def record_step(self, change):
         old = change.facts_before.keys()
         new = change.facts_after.keys()
-        if change.kind in (*NEW_BOOKINGS, "dismiss") or "Released" in change.events:
+        if change.kind in (*NEW_BOOKINGS, "dismiss") or not {"Released", "Reinstated"}.isdisjoint(change.events):
             self.decided |= change.action.aspects.keys() | {fact.section for fact in old ^ new}
             return
         # A week that gains or loses its only meeting has no new enrollment or instructor.

@@ -41,7 +41,7 @@ def undo_restores(change):
     if not change.differences or change.lecturer or change.kind == "undo_import":
         return
     ways = {}
-    if change.action.listed or "Corrected" in change.events:
+    if change.action.listed or change.undoable_seq:
         ways["after the undo"] = ("undo-import", "--yes") if change.action.listed else ("room", "undo", *REASON)
     if change.kind == "cancel" and "Corrected" in change.events:
         cancelled = min(set(change.before) - set(change.after))

@@ -34,6 +34,7 @@ class Undoable(NamedTuple):
     """The time of a change, and the timetables before and after it.
 
     `is_partial` means that an undo reverses a part. An import also has its list, and the edits that preceded it.
+    A correction or release has its event, and the last event of its step.
     """
 
     now: datetime
@@ -42,6 +43,8 @@ class Undoable(NamedTuple):
     is_partial: bool = False
     listed: CourseList | None = None
     edits: Edits | None = None
+    seq: int = 0
+    last_seq: int = 0
 
 
 class Story:
@@ -52,7 +55,7 @@ class Story:
     - `edits`: the edits by hand that are in force
     - `cancelled`, `moved`: the meetings that were cancelled by hand; the sections and new times of rescheduled ones
     - `displaced`: by room, the sections that its closures moved
-    - `undoable`: the latest import, and the latest correction
+    - `undoable`: the latest import, and the latest correction or release
     - `earlier_rows`: by section, all rows that it ever had
     - `waived_rooms`: by section, the rooms that its rows named when a list began to keep rooms, and still name
     - `unfinished`: the sections whose latest list had a refused row, or was undone
@@ -125,8 +128,9 @@ class Story:
         if kind == "undo_import" and change.events:
             self.edits.reinstate(self.undoable["import"].edits)
             self.undoable["import"] = self.undoable["import"]._replace(is_partial=True)
-        if "Corrected" in change.events and not change.lecturer:
-            self.undoable["correction"] = Undoable(self.now, change.before, change.after, "import" in kind)
+        if change.undoable_seq and not change.lecturer:
+            undoable = Undoable(self.now, change.before, change.after, "import" in kind)
+            self.undoable["correction"] = undoable._replace(seq=change.undoable_seq, last_seq=self.campus.history.seq)
         self.cancelled = [each for each in self.cancelled if not change.brings_back(each)]
         self.taught |= {
             (each.section, self.campus.history.booking_by_number(each.number).faculty_id)
@@ -205,11 +209,15 @@ class Change:
         with recording_stops() as self.stops:
             self.outcome = self.action.run()
         entries = [entry for batch in campus.driver.batches[self._batch_count :] for entry in batch.entries]
-        self.events = []
+        self.events, seqs_by_type = [], {}
         for seq, entry in enumerate(entries, self.first_seq):
             # No undo counts an import's questions, or the correction that is part of a new booking.
             if not (changes_only_questions(campus.history, seq) or campus.history.is_completion(seq)):
                 self.events.append(entry.type)
+                seqs_by_type[entry.type] = seq
+        # An import's releases are left to its own undo. A correction may complete a reinstatement.
+        undoable_types = ("Corrected",) if "import" in self.kind else ("Reinstated", "Released", "Corrected")
+        self.undoable_seq = next(filter(None, map(seqs_by_type.get, undoable_types)), 0)
         self.after = read_timetable(campus.history) if self.events else self.before
         self.differences = differences(self.before, self.after)
 

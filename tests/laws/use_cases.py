@@ -382,7 +382,10 @@ class UseCases:
         return Action({section: {ROOM} for section in displaced}, words)
 
     def undo_correction(self):
-        return self._undo("correction", ("room", "undo", *REASON, *JSON))
+        """Without a number, the command reverses only the last change, and no part of an import."""
+        last = self._story.undoable.get("correction")
+        needs_number = last and (last.is_partial or last.last_seq != self._story.campus.history.seq)
+        return self._undo("correction", ("room", "undo", *([last.seq] if needs_number else []), *REASON, *JSON))
 
     def add_holiday(self, day):
         day = date.fromisoformat(day)

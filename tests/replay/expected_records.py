@@ -224,5 +224,7 @@ class ExpectedRecords:
         elif entry.type in ("Released", "Reinstated"):
             step = booking.step_at(self.seq)
             assert (step.actor, step.reason) == (entry.actor, record.reason)
+            if entry.type == "Released":
+                assert booking.at(self.seq).has_reversible_release == (record.is_reversible or record.by_import)
             if entry.type == "Released" and (record.at is not None or record.by_import or record.is_undo):
                 assert booking.release == record

@@ -297,7 +297,7 @@ class RuledOperations(RandomCommands):
         )
 
     def reinstate_class(self):
-        released = [each for each in self._bookings("released") if each.release and each.release.by_import]
+        released = [each for each in self._bookings("released") if each.has_reversible_release]
         booking = self._pick(sorted(released, key=attrgetter("ended_seq"))[-2:])  # older ones can seldom return
         sender, periods = (
             self._staff(booking.faculty_id),

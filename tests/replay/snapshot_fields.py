@@ -25,7 +25,14 @@ HISTORY_GROUPS = {
     "columns": (*columns._COLUMNS, *columns._MOMENT_COLUMNS),
     "tables": columns._TABLES,
     "values": ("askers", "wishes", *columns._INTERNED),
-    "later_fields": ("dated_releases", "unsatisfiable", "dismissed", "reinstatements", "undone_dismissals"),
+    "later_fields": (
+        "dated_releases",
+        "unsatisfiable",
+        "dismissed",
+        "reinstatements",
+        "undone_dismissals",
+        "reversible_since",
+    ),
     "directory": DIRECTORY_FIELDS,
 }
 STATE, HISTORY = "the state's snapshot", "the read model's snapshot"

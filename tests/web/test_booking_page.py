@@ -2,6 +2,7 @@
 
 import json
 from itertools import count
+from urllib.parse import urlsplit
 
 import pytest
 
@@ -186,6 +187,46 @@ def test_later_meetings_are_restored_together_and_outlast_a_resent_list(
     site.run("audit", "check")
 
 
+def test_release_is_undone_in_the_browser_and_that_is_undone_too(browse, visit, term, import_list, check_look):
+    import_list(LISTED_CLASS, "--whole-term")
+    page = open_listed_class(browse, term)
+    page.click("Cancel…")
+    apply(page)
+    page = open_listed_class(browse, term)
+    before = meetings(page)
+    release(page)
+    check_look(browse(page.link("Undo")["href"]), "undo-release")
+    tab = visit(urlsplit(page.url).path, language="en")
+    for control in tab.get_by_role("link", name="Undo"), tab.get_by_role("button", name="Undo"):
+        with tab.expect_navigation():
+            control.click()
+    page.reload()
+    assert meetings(page) == before
+    assert "unchanged" in import_list(LISTED_CLASS)
+
+    page.click("Undo")
+    assert page.text("h1") == "Cancel Algebra A again"
+    page.submit()
+    assert page.links("Book again")
+
+
+def test_preview_of_an_undone_release_names_a_taken_room_and_missed_meetings(site, book, browse, term):
+    page = book("Algebra")
+    release(page)
+    page.click("Undo")
+    rival = book("Rival", "Nov 3 10-12")
+    page.submit()
+    assert "it belongs to Rival. Free the room" in page.text("#problem")
+    assert "está ocupada por Rival. Libere" in browse(page.url, language="es").text("#problem")
+
+    release(rival)
+    site.cluster.set_time("2026-10-21 09:00")
+    page.goto(page.url.partition("?")[0])
+    assert "October 20" in page.text("#undo-notes") and "October 20" not in page.text("#effects")
+    page.click("Change past meetings too")
+    assert "October 20" in page.text("#effects")
+
+
 def test_released_class_is_booked_again_and_stays_in_its_list(site, browse, term, import_list, check_look):
     import_list(LISTED_CLASS, "--whole-term")
     page = open_listed_class(browse, term)
@@ -195,7 +236,8 @@ def test_released_class_is_booked_again_and_stays_in_its_list(site, browse, term
     page.click("Book again")
     page.submit()
     assert meetings(page)[0] == f"October 15 10:00–12:00 {term}-1"
-    assert not browse(released_url, language="en").links("Book again")
+    released_page = browse(released_url, language="en")
+    assert not released_page.links("Book again") and not released_page.links("Undo")
     assert "1 unchanged" in import_list(LISTED_CLASS)
     import_list(LISTED_CLASS.replace(",20,", ",25,"))
     page.reload()
@@ -314,6 +356,7 @@ def test_only_meeting_of_an_event_is_restored_in_another_room_if_its_own_is_take
     apply(page)
     book("Rival", "Oct 20 10-12")
     page.click("Restore the meeting")
+    assert f"Another booking or a closure now occupies {term}-1" in page.text("#undo-notes")
     apply(page)
     assert page.text("h1") == f"Talk in {term}-2"
 

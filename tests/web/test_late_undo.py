@@ -154,7 +154,7 @@ def test_list_is_planned_again_if_an_undo_came_after_its_preview(site, term, hal
 def test_room_undo_takes_back_only_the_callers_own_change(site, term):
     move(site, term, "Mo 8-10", "ana")
     move(site, term, "Tu 8-10", "ben")
-    assert "has made no correction" in undo(site, "eva").stderr
+    assert "has made no change" in undo(site, "eva").stderr
     assert undo(site, "ana").returncode == 0
     assert ["large" in days for days in meetings(site, term).values()] == [False, True]
 

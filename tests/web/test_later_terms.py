@@ -6,6 +6,7 @@ import pytest
 
 from nodes.rooms.wire.messages import OpenRequest
 from ops.web.actions.commands import CommandSender
+from projections.rooms.directory.format_levels import SIXTH_LEVEL
 from tests.process.running_cluster import aulario
 from tests.web.room_lists import JUNE, edit_form, open_year, room_in_terms, room_list, seats, term_open, upload
 from tests.web.two_terms import SETTINGS as SETTINGS
@@ -16,6 +17,14 @@ NEXT_YEAR = "Year 2027-08-30"
 
 @pytest.fixture
 def site(tmp_path):
+    with site_with_two_terms(tmp_path) as site:
+        yield site
+
+
+@pytest.fixture
+def site_before_upgrade(tmp_path, monkeypatch):
+    """At format level 6, a new room list makes the releases of imports irreversible."""
+    monkeypatch.setattr("nodes.rooms.server.frontend.NEWEST_LEVEL", SIXTH_LEVEL)
     with site_with_two_terms(tmp_path) as site:
         yield site
 
@@ -158,7 +167,8 @@ def test_the_command_prints_the_closure_of_a_removed_room(site):
     assert "no longer in use" in site.browse(f"/aulas/semana?aula=Oak&fecha={JUNE}").text("#schedule")
 
 
-def test_the_end_of_an_undo_is_named_only_where_an_import_released_bookings(site, tmp_path):
+def test_the_end_of_an_undo_is_named_only_where_an_import_released_bookings(site_before_upgrade, tmp_path):
+    site = site_before_upgrade
     import_courses(site, "Spring", "Chemistry,A,30,Tu 8-10,Ash", "Logic,A,30,We 8-10,Ash")
     assert "undoing" not in upload(site, "Fall", room_list(Elm="20,,")).text("main")
     courses = tmp_path / "courses.csv"
@@ -172,7 +182,8 @@ def test_the_end_of_an_undo_is_named_only_where_an_import_released_bookings(site
     assert upload(site, "Spring", room_list()).count("#ends-undo") == 0
 
 
-def test_new_rooms_and_names_end_an_undo_between_terms(site, tmp_path):
+def test_new_rooms_and_names_end_an_undo_between_terms(site_before_upgrade, tmp_path):
+    site = site_before_upgrade
     open_year(site)
     resits = tmp_path / "resits.csv"
     for rows in ("Logic,A,30,2027-01-11,8-10\nLaw,A,30,2027-01-12,8-10", "Logic,A,30,2027-01-11,8-10"):

@@ -118,9 +118,8 @@ def test_cancellation_asks_for_its_scope_once(course):
     course.click("Cancel…")
     assert course.text("h1") == "Cancel 4 meetings of Optics"
     assert course.count("[type=radio]") == 0
-    assert "Cannot be undone" in course.text("#release")
     course.click("Cancel the booking")
-    assert course.url.endswith("/liberar")
+    assert course.url.endswith("/liberar") and "You can undo this" in course.text("main")
 
 
 def test_weekly_hours_have_one_form_and_the_subtitle_shows_the_current_ones(course):

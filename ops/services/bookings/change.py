@@ -86,7 +86,9 @@ def plan_change(
     def build() -> CorrectPlacements:
         editor = BookingEditor(confirmed_state(booking), empty)
         if change.restore and (day := change.days.start) is not None:
-            return restore_in_former_room(history, editor, day, during=change.during)
+            restoration = restore_in_former_room(history, editor, day, during=change.during)
+            notes.extend(restoration.notes)
+            return restoration.command
         return _build_amendment(editor, change, notes)
 
     command, problem = attempt.build(empty, change.days, build, "id" if change.fields.when is None else "when")

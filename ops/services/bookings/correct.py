@@ -171,7 +171,7 @@ def _build_command(
             amendments.append(amendment)  # the servers refuse it
         elif correction.restores and (day := correction.days.on):
             editor = BookingEditor(booking, command._replace(at=None))
-            return restore_in_former_room(history, editor, day, during=scope.hours)
+            return restore_in_former_room(history, editor, day, during=scope.hours).command
         else:
             amendments.append(BookingEditor(booking, command).validate_amendment(amendment, scope))
     return command._replace(amendments=tuple(amendments))

@@ -6,6 +6,7 @@ from datetime import date
 from typing import NamedTuple
 
 from ops.services.bookings.booking_editor import BookingEditor
+from ops.services.plans import Note
 from projections.rooms.commands import CorrectPlacements, PlacementChange
 from projections.rooms.domain.headcount import seats_in
 from projections.rooms.domain.meeting_times import Hours, spans_of
@@ -29,12 +30,21 @@ class Restoration(NamedTuple):
     - `blocked`: the meetings that stay cancelled because their rooms are not free
     - `separate`: the later meetings that stay cancelled because another correction cancelled them
     - `has_other_rooms`: whether no meeting could have its own rooms, so that all get others
+    - `taken_rooms`: the former rooms to which a single meeting cannot return, because they are booked or closed
     """
 
     command: CorrectPlacements
     blocked: Sequence[Occurrence] = ()
     separate: Sequence[Occurrence] = ()
     has_other_rooms: bool = False
+    taken_rooms: Sequence[str] = ()
+
+    @property
+    def notes(self) -> list[Note]:
+        """Why the meetings do not get their former rooms."""
+        if self.taken_rooms:
+            return [Note("meeting.former_room_taken", {"rooms": ", ".join(self.taken_rooms)})]
+        return [Note("meeting.restored_elsewhere")] if self.has_other_rooms else []
 
 
 def restore_meetings(
@@ -47,12 +57,12 @@ def restore_meetings(
         # The servers can restore only a single meeting, and only if the stored series records it.
         if first is not None and (includes_later or first not in editor.cancelled_meetings):
             return _RestorationPlanner(history, booking, editor, cancelled).plan(first, includes_later=includes_later)
-    return Restoration(restore_in_former_room(history, editor, day, start))
+    return restore_in_former_room(history, editor, day, start)
 
 
 def restore_in_former_room(
     history: RequestHistory, editor: BookingEditor, on: date, start: int | None = None, during: Hours = ()
-) -> CorrectPlacements:
+) -> Restoration:
     """Return a restoration with the meeting's former rooms, if those are free. Otherwise the servers choose."""
     command = editor.restore_meeting(on, start, during)
     faculty_id, transaction_id = editor.key
@@ -60,13 +70,19 @@ def restore_in_former_room(
     booking = next(each for each in bookings if each.term.name == command.term)
     times = editor.added_times(command)
     catalog = booking.term.catalog
-    rooms = _find_former_rooms(booking, times) if booking.room_count == 1 or booking.headcount else []
+    rooms = _find_former_rooms(booking, times)
+    availability = Availability.of(history, command.term)
+    # A meeting that returns from another time may overlap its own former time.
+    free_rooms = availability.free_during(times - editor.booking.meetings)
+    if taken_rooms := tuple(room for room in rooms if catalog.bits[room] & ~free_rooms):
+        return Restoration(command, taken_rooms=catalog.names(taken_rooms))
     is_as_usual = [placement.room for placement in booking.placements] == rooms
-    if not rooms or is_as_usual or seats_in(catalog, rooms) < booking.headcount:
-        return command
-    if not _may_take(Availability.of(history, command.term), editor, rooms, times):
-        return command
-    return editor.with_destination_room(command, *catalog.names(tuple(rooms)))
+    can_name_rooms = bool(rooms) and (booking.room_count == 1 or booking.headcount)
+    if not can_name_rooms or is_as_usual or seats_in(catalog, rooms) < booking.headcount:
+        return Restoration(command)
+    if not _may_take(availability, editor, rooms, times):
+        return Restoration(command)
+    return Restoration(editor.with_destination_room(command, *catalog.names(tuple(rooms))))
 
 
 class _RestorationPlanner:

@@ -42,6 +42,11 @@ def release_step_at(history: RequestHistory, seq: int) -> BookingStep | None:
     return None
 
 
+def can_undo_release(booking: Booking) -> bool:
+    """Return whether a booking's release can be undone, provided that its rooms are still available."""
+    return booking.has_reversible_release and booking.term.closed_seq is None and _find_replacement(booking) is None
+
+
 def inverse_of_release(step: BookingStep, actor: str, reason: str, now: Moment | None = None) -> Reinstate:
     """Return the command that reverses a release. The primary checks the rooms. Raises UndoRefused.
 

@@ -37,6 +37,7 @@ from ops.text.effects import meeting_days_in_words
 from ops.text.formatting import printable_text
 from projections.rooms.commands import CorrectPlacements, Reinstate, Release
 from projections.rooms.domain.attribution import Attribution
+from projections.rooms.events import TermClosed
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.release_undo import release_step_at
 from projections.rooms.queries.undo import (
@@ -151,7 +152,7 @@ def undo(seq: int | None, is_whole_term: bool, yes: bool, options: CorrectionOpt
         else:
             plan = plan_release_undo(history, sender.actor, release, attempt, now)
     except UndoRefused as refusal:
-        remedy = "; add --whole-term to change past meetings too" if isinstance(refusal, MeetingsEnded) else ""
+        remedy = _remedy_for(history, refusal)
         if not attempt.may_be_retry:
             raise OperationError(printable_text(f"{refusal}{remedy}"), REFUSED) from None
         submit_correction(CorrectionDraft(base, retry_command, None, f"{refusal}{remedy}"), sender)
@@ -168,6 +169,18 @@ def undo(seq: int | None, is_whole_term: bool, yes: bool, options: CorrectionOpt
     if not is_own and sys.stdin.isatty() and not options.is_dry_run:
         ask_confirmation(f"Event {seq} is not your own change. Undo it?", yes)
     submit_correction(CorrectionDraft.from_plan(history, plan, retry_command), sender)
+
+
+def _remedy_for(history: RequestHistory, refusal: UndoRefused) -> str:
+    if isinstance(refusal, MeetingsEnded):
+        return "; add --whole-term to change past meetings too"
+    if (
+        type(refusal) is UndoRefused
+        and refusal.conflict
+        and history.event_type(refusal.conflict) != TermClosed.__name__
+    ):
+        return "; reverse that event first, or make the change by hand"
+    return ""
 
 
 def _actor_and_reason(history: RequestHistory, seq: int) -> tuple[str, str]:

@@ -7,6 +7,7 @@ import pytest
 from projections.rooms.directory.events import ErasureOrdered
 from projections.rooms.domain.questions import Question
 from projections.rooms.queries.import_changes import last_import
+from projections.rooms.queries.undo import last_correction
 from tests.laws.campus import TERM, Campus, run_command
 from tests.unit.ops.services.erasure.rewriting import rewrite
 from tests.unit.rooms.planning.office import HEADER, KEEP, Office, dated, day, ranged
@@ -379,18 +380,24 @@ def test_question_is_hidden_after_the_last_meeting(hours_conflict):
     assert hours_conflict.questions() == []
 
 
-def test_undo_looks_past_a_question_and_its_answer(hours_conflict):
+def test_earlier_change_is_undone_despite_a_question_and_its_answer(hours_conflict):
     office = hours_conflict
+    seq = last_correction(office.campus.history)
     settle(office, "--keep-mine")
     office.send(art("We 8-10"), *KEEP)
-    office.run("room", "undo", "--reason", "mistake")
+    office.run("room", "undo", seq, "--reason", "mistake")
     assert office.times("Art", 2) == ["Mo 8"]
+
+
+def test_undo_looks_past_a_question(hours_conflict):
+    hours_conflict.run("room", "undo", "--reason", "mistake")
+    assert hours_conflict.times("Art", 2) == ["Mo 8"]
 
 
 def test_undo_of_an_answer_asks_again(hours_conflict):
     office = hours_conflict
     settle(office, "--keep-mine")
-    office.run("room", "undo", office.campus.history.seq, "--reason", "mistake")
+    office.run("room", "undo", "--reason", "mistake")
     assert office.questions() == [("Art 1", "corrected", "hours")]
 
 

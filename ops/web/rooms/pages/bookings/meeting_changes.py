@@ -257,7 +257,7 @@ def _meeting_choice(request: Request, selected: SelectedMeeting) -> MeetingChoic
 
 
 def _restoration_notes(restoration: Restoration, translate: Translations) -> tuple[str, ...]:
-    notes = [translate("meeting.restored_elsewhere")] if restoration.has_other_rooms else []
+    notes = [note.text(translate) for note in restoration.notes]
     for key, meetings in (("meeting.blocked", restoration.blocked), ("meeting.separate", restoration.separate)):
         if days := list(dict.fromkeys(date_in_words(meeting.day, translate) for meeting in meetings)):
             notes.append(translate(key, count=len(meetings), days=join_with_and(days, translate)))

@@ -32,6 +32,7 @@ from ops.web.views.default_scope import WHOLE_TERM_FIELD, days_from_form, scope_
 from ops.web.views.localization import redirect_with_refusal
 from ops.web.views.selected_meeting import require_booking_from_url
 from projections.rooms.commands import RELEASED, UNAVAILABLE
+from projections.rooms.directory.format_levels import SEVENTH_LEVEL
 from projections.rooms.domain.effects import BookingState, effect_between
 from projections.rooms.domain.ended_meetings import with_altered_past
 from projections.rooms.domain.periods import ALWAYS
@@ -62,6 +63,7 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
             "rooms/release.html",
             reason_readers=lecturers_who_read_reason(booking.owner, whole_release),
             booking=booking,
+            is_final=follower.history.directory.format_level < SEVENTH_LEVEL,
             room_ids=room_ids,
             chosen=[room for room in room_ids if room in selected_rooms],
             id=fields.get("id") or str(uuid4()),

@@ -50,9 +50,11 @@ from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.clashes import clashes_of_booking
 from projections.rooms.queries.effects import effects_of_event
 from projections.rooms.queries.explanations import build_explanation
+from projections.rooms.queries.release_undo import can_undo_release
 from projections.rooms.queries.request_schedules import Schedule, past_placements_of, room_ids_of, schedule_of
 from projections.rooms.queries.room_lookup import find_room
 from projections.rooms.queries.shortfalls import remedies_for_lost_room, shortfall_of
+from projections.rooms.queries.undo import follows_reinstatement
 from projections.rooms.queries.visibility import Reader
 
 LINKED_ROOMS_MAX: Final = 2
@@ -101,7 +103,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         last = _last_undoable_seq(booking, entries)
         may_answer = booking.is_pending_request and principal_for_faculty(person, booking.faculty_id) is not None
         is_as_booked = last == booking.confirmed_seq
-        is_undoable = (is_changeable or booking.is_restorable) and not is_as_booked
+        is_undoable = (is_changeable or booking.is_restorable or can_undo_release(booking)) and not is_as_booked
         may_undo = is_undoable and principal_for_undo(person, history, last)
         return render_template(
             request,
@@ -176,7 +178,8 @@ def _last_undoable_seq(booking: Booking, entries: Sequence[HistoryEntry]) -> int
     steps = [booking.step_at(entry.seq) for entry in entries]
     if is_answer(steps[0]):
         return steps[0].seq
-    return next(step.seq for step in steps if not (step.kind == "Corrected" and step.changes_only_question))
+    last = next(step for step in steps if not (step.kind == "Corrected" and step.changes_only_question))
+    return last.seq - 1 if last.kind == "Corrected" and follows_reinstatement(last) else last.seq
 
 
 def _move_context(request: Request, history: RequestHistory, number: int) -> dict[str, Any]:

@@ -51,6 +51,7 @@ from ops.web.actions.unconfirmed_corrections import (
 )
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
+from ops.web.rooms.pages.bookings.release_undo import release_undo_url
 from ops.web.rooms.pages.room_changes.affected_sections import (
     AffectedSectionRow,
     affected_section_rows,
@@ -72,6 +73,7 @@ from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.events import Corrected
 from projections.rooms.queries.effects import effects_of_event
 from projections.rooms.queries.placements import PlacementQuery
+from projections.rooms.queries.release_undo import release_step_at
 from projections.rooms.queries.undo import MeetingsEnded, PartOfBooking, UndoRefused, is_made_by, meetings_ended_since
 
 
@@ -179,6 +181,8 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
         seq = request.path_params["seq"]
         translate = translations_for(request)
         person = signed_in_user(request)
+        if release_step_at(follower.history, seq) is not None:
+            return RedirectResponse(release_undo_url(seq), 303)
         event = follower.log.event(seq) if 0 < seq <= follower.history.seq else None
         if event is None or event.type != Corrected.__name__:
             raise HTTPException(404, translate("preview.no_correction", seq=str(seq)))

@@ -181,6 +181,21 @@ def test_release_outlasts_a_rename_a_holiday_and_changes_of_other_rooms(campus):
     assert [room for _, room in meetings(campus)] == ["Tiny", "Medium", "Tiny", "Tiny", "Tiny", "Tiny"]
 
 
+def test_restored_meeting_says_why_it_gets_another_room(campus):
+    release(campus, "Algebra", "--on", "2035-09-17")
+    book("Choir", "2035-09-17 8-10")
+    assert "now occupies Small" in run("change", "Algebra", "--on", "2035-09-17", "--restore").stderr
+
+
+def test_plain_releases_add_nothing_to_the_state(campus):
+    release(campus)
+    term = campus.driver.machine.inventory.terms[TERM]
+    before = term.dates_to_plain()
+    book("Choir")
+    release(campus, "Choir")
+    assert term.dates_to_plain() == before
+
+
 def dismiss_denial():
     run_command("request", "--faculty", 1, "Crowd", 9, 0, "--when", "Fr 8-10", "--transaction-id", "Crowd")
     run("dismiss", "Crowd", *REASON)

@@ -70,4 +70,4 @@ def test_pages_and_the_api_agree(campus, tmp_path, sequel):
         assert len(site.api(f"/requests?result={other}")["requests"]) == (other == result)
         assert ("Sistemas course" in site.text(f"/solicitudes?resultado={other}")) == (other == result)
     for url in (f"/solicitudes/{row['seq']}", f"/reunion?solicitud={row['seq']}&fecha=2027-03-15&hora=08:00"):
-        assert ("/deshacer" in site.get(url)) == (sequel in ("nothing", "undo"))
+        assert ("/deshacer" in site.get(url)) == (sequel != "close")
