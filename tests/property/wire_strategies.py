@@ -23,7 +23,17 @@ from nodes.rooms.wire.messages import (
     Res,
     RulesRequest,
 )
-from projections.rooms.commands import Amendment, Answer, Change, Days, PlacementChange, Proposal, Reserve, RoomPeriod
+from projections.rooms.commands import (
+    Amendment,
+    Answer,
+    Change,
+    Days,
+    PlacementChange,
+    Proposal,
+    Reserve,
+    RoomListEdit,
+    RoomPeriod,
+)
 from projections.rooms.directory.events import (
     ErasureOrdered,
     FormatLevelRaised,
@@ -228,13 +238,26 @@ DIRECTORY_CHANGES = (
     DEFERRING,
     FINISHED,
 )
+room_lists = st.just(LABELLED.rooms)
+list_edits = st.builds(RoomListEdit, names, names, room_lists, renames, st.lists(names, max_size=2).map(tuple))
+openings = st.builds(
+    OpenRequest,
+    names,
+    names,
+    room_lists,
+    renames,
+    flags,
+    attributions,
+    replaces=st.sampled_from([None, "", LABELLED.catalog_id]),
+    other_terms=st.lists(list_edits, max_size=2).map(tuple),
+)
 GENERATORS = {
     Reserve: reserves,
     Answer: answers,
     ReleaseRequest: releases,
     ReinstateRequest: reinstatements,
     CloseRequest: st.builds(CloseRequest, names, names, attributions, st.booleans()),
-    OpenRequest: st.builds(OpenRequest, names, names, st.just(LABELLED.rooms), renames, flags, attributions),
+    OpenRequest: openings,
     CorrectRequest: corrections,
     PlacementsRequest: placements,
     DatesRequest: term_dates,

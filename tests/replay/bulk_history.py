@@ -127,9 +127,14 @@ class BulkHistory:
             without_approval=names("R{}"),
             pending_max=len(MEMBERS),
         )
-        yield self._request("first", None, planned="R0")  # a term without bookings would simply replace its list
+        yield self._request("first", None, planned="R0")
         renamed = tuple(zip(names("R{}"), names("S{}"), strict=True))
-        yield commands.OpenTerm("relist", TERM, rooms + classrooms("S{}"), OPERATOR, renamed)
+        edits = []
+        for term in names("other {}"):
+            yield commands.OpenTerm(f"open {term}", term, classrooms("R{}") + classrooms("X{}"), OPERATOR)
+            catalog_id = self.campus.history.terms[term].catalog.catalog_id
+            edits.append(commands.RoomListEdit(term, catalog_id, classrooms("S{}"), renamed, names("X{}")))
+        yield commands.OpenTerm("relist", TERM, rooms + classrooms("S{}"), OPERATOR, renamed, other_terms=tuple(edits))
 
     def _bookings(self):
         weekly = Requirements(

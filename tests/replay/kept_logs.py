@@ -56,6 +56,7 @@ from tests.replay.instructor_history import add_instructor_history
 from tests.replay.left_out_history import add_left_out_history
 from tests.replay.named_answers_history import add_named_answers_history
 from tests.replay.question_history import add_question_history
+from tests.replay.renames_history import add_renames_history
 from tests.replay.reversed_release_history import add_reversed_releases
 from tests.replay.second_level_history import add_requests_history, add_second_level_history
 from tests.replay.sixth_level_history import add_sixth_level_history
@@ -163,6 +164,7 @@ def full_history() -> Driver:
     add_question_history(driver)
     add_named_answers_history(driver)
     add_reversed_releases(driver)
+    add_renames_history(driver)
     driver.do(Reserve("held last", 1, "F1", 1, "P1", "2031-1", 1, 0, False))
     for event in OTHER_KERNEL_EVENTS:
         driver.commit(kernel.APPLICATION, kernel.encode_event(event))

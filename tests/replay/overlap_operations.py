@@ -15,6 +15,7 @@ from tests.property.bookings.campus import OPERATOR, to_dates, to_hours, to_week
 from tests.property.bookings.operations import NotApplicable
 from tests.replay.directory_operations import FACULTIES
 from tests.replay.exam_operations import ExamOperations
+from tests.replay.list_edits import with_other_terms
 from tests.replay.ruled_operations import FIRST_MONDAY
 
 WEIGHTS = {
@@ -122,7 +123,8 @@ class OverlapOperations(ExamOperations):
         old = self._pick(room.id for room in ROOMS if room.id in names)
         new = self._pick(room.id for room in ROOMS if room.id not in names)
         new_rooms = tuple(room._replace(id=new) if room.id == old else room for room in rooms)
-        return self._operator_command(commands.OpenTerm, self._term, rooms=new_rooms, renamed=((old, new),))
+        command = self._operator_command(commands.OpenTerm, self._term, rooms=new_rooms, renamed=((old, new),))
+        return with_other_terms(command, self._history, self._open_terms())
 
     def close_term(self):
         if len(self._open_terms()) <= TERMS_MAX or (first_day_in_name(self._term) and self._happens(0.8)):

@@ -22,6 +22,7 @@ from projections.rooms.events import faculty_actor
 from tests.property.bookings.campus import to_hours, to_weeks
 from tests.property.bookings.operations import NotApplicable
 from tests.replay.directory_operations import ACCOUNTS, FACULTIES, OPERATORS, RandomCommands
+from tests.replay.list_edits import with_other_terms
 
 WEIGHTS = {
     "open_ruled_term": 3, "date_ruled_term": 8, "set_rules": 5, "open_to_everyone": 5, "close_ruled_term": 0.3,
@@ -72,7 +73,8 @@ class RuledOperations(RandomCommands):
             rooms.append(room._replace(id=renamed[0][1]))
         rooms.remove(room)
         command = self._operator_command(commands.OpenTerm, term, rooms=tuple(rooms), renamed=renamed)
-        return command._replace(keeps_allocations=self._happens(0.5))
+        command = command._replace(keeps_allocations=self._happens(0.5))
+        return with_other_terms(command, self._history, self._terms())
 
     def set_rules(self):
         term = self._pick(self._terms())

@@ -24,6 +24,7 @@ from tests.replay.instructor_history import FORMER, INSTRUCTOR
 from tests.replay.kept_logs import LOGS_DIR, open_stored_log, projections
 from tests.replay.left_out_history import LEFT_OUT
 from tests.replay.named_answers_history import NAMED_ANSWERS
+from tests.replay.renames_history import RENAMING_TERMS
 from tests.replay.sixth_level_history import FILE_IMPORT
 from tests.replay.table_history import ROOM_ANSWERS, SECTION_ANSWERS, UNUSED_ANSWERS
 from tests.replay.third_level_history import IMPORTED, OPERATOR, requirements_with_meanings
@@ -96,6 +97,13 @@ def test_stored_snapshots_of_level_7_have_answers_under_the_names_of_lists() -> 
     assert directory.format_level == 7
     assert directory.import_answers[:3] == list(reversed(NAMED_ANSWERS))
     assert SECTION_ANSWERS in directory.import_answers
+
+
+def test_stored_snapshots_of_level_7_have_a_rename_in_terms_without_bookings() -> None:
+    history = restored_history("rooms-renames")
+    for term in map(history.terms.get, RENAMING_TERMS):
+        assert term.renames_at(term.catalog_change_seqs[0]) == {"Oak": "Curie"}
+        assert term.find_latest_id("Oak") == "Curie"
 
 
 def test_stored_spread_exam_has_more_rooms_than_it_was_granted() -> None:

@@ -1,5 +1,6 @@
 """A room's changed seats, features and reservations go to later terms, and to the time between terms."""
 
+import asyncio
 import shlex
 
 import pytest
@@ -78,46 +79,59 @@ def test_a_refused_list_changes_no_term(site):
     page = upload(site, "Fall", room_list(Ash=None, Elm="20,,"))
     assert "Ash" in page.text("#occupied")
     refusal = page.post(page.url, {"posteriores": "1"})  # as from a preview that is older than Ash's bookings
-    assert refusal.status == 400 and "Nothing was changed" in refusal.text
+    assert "rechazo=NOT_FREE" in refusal.url and "Nothing was changed" in refusal.text
     code, errors = term_open(site, "Fall", room_list(Ash=None, Elm="20,,"), "--later-terms")
-    assert (code, "Ash must stay" in errors) == (1, True)
+    assert (code, "--renamed" in errors) == (1, True)
     assert seats(site) == {"Fall": 40, "Spring": 40}
 
 
-@pytest.mark.parametrize(
-    ("term", "lost", "message"),
-    [
-        ("Fall", YEAR, "saved for term Spring and term Draft. Saving stopped at Between terms"),
-        ("Fall", "Fall", "2027). Saving stopped at term Fall"),
-        ("New", YEAR, "Saving stopped at Between terms"),  # it is compared with Draft, which must then wait
-    ],
-)
-def test_a_repeat_finishes_an_interrupted_change(site, monkeypatch, term, lost, message):
-    open_year(site)
-    term_open(site, "Draft", room_list())
-    send = CommandSender.send_admin_command
-
-    async def lose_one_list(sender, role, request, *arguments):
-        is_lost = isinstance(request, OpenRequest) and request.term == lost
-        return None if is_lost else await send(sender, role, request, *arguments)
-
-    page = upload(site, term, room_list(Elm="20,,"))
-    with monkeypatch.context() as patch:
-        patch.setattr(CommandSender, "send_admin_command", lose_one_list)
-        page.submit()
-    assert message in page.text("[role=alert]")
-    assert seats(site).get(term, 40) == 40
-    page.submit()
-    assert [seats(site)[name] for name in (term, "Draft", YEAR)] == [20, 20, 20]
-
-
-def test_a_preview_is_shown_again_if_the_term_has_got_another_list(site):
+def test_an_open_preview_keeps_a_colleagues_changes_and_asks_about_the_same_room(site, check_look):
     page = upload(site, "Fall", room_list(Elm="20,,"))
-    term_open(site, "Fall", room_list(Oak="50,,"))
+    term_open(site, "Fall", room_list(Oak="50,,", Yew="15,,"))
     page.submit()
+    assert (seats(site), seats(site, "Oak")) == ({"Fall": 20, "Spring": 20}, {"Fall": 50, "Spring": 50})
+    assert seats(site, "Yew") == {"Fall": 15}
+
+    page = upload(site, "Fall", room_list(Elm="25,,", Oak="50,,", Yew="15,,"))
+    term_open(site, "Spring", room_list(Elm="30,,", Oak="50,,"))
+    page.submit()
+    assert "the same rooms in term Spring: Elm" in page.text("[role=alert]")
+    assert ("30 → 25" in page.text("#later-terms"), seats(site)) == (True, {"Fall": 20, "Spring": 30})
+    check_look(page, "room-list-changed")
+    page.submit()
+    assert seats(site) == {"Fall": 25, "Spring": 25}
+
+
+def test_a_preview_is_shown_again_if_a_new_class_would_lose_its_seats(site):
+    page = upload(site, "Fall", room_list(Elm="20,,"))
+    import_courses(site, "Spring", "Chemistry,A,30,Tu 8-10,Ash", "Logic,A,30,We 8-10,Elm")
+    page.submit()
+    assert ("since the preview" in page.text("[role=alert]"), "Logic" in page.text("#later-terms")) == (True, True)
     assert seats(site) == {"Fall": 40, "Spring": 40}
+
+
+def test_an_upload_for_a_term_that_was_opened_meanwhile_is_shown_again(site):
+    page = upload(site, "Next", room_list(Yew="15,,"))
+    term_open(site, "Next", room_list(Teak="70,,"))
     page.submit()
-    assert seats(site) == {"Fall": 20, "Spring": 20}
+    assert ("has just opened term Next" in page.text("[role=alert]"), seats(site, "Yew")) == (True, {})
+    page.submit()
+    assert (seats(site, "Yew"), seats(site, "Teak")) == ({"Next": 15}, {"Next": 70})
+
+
+def test_a_list_that_is_overtaken_on_its_way_to_the_primary_is_sent_again(site, monkeypatch):
+    send = CommandSender.send_admin_command
+    colleagues_lists = [room_list(Oak="50,,")]
+
+    async def overtake(sender, role, request, *arguments):
+        if isinstance(request, OpenRequest) and colleagues_lists:
+            await asyncio.to_thread(term_open, site, "Spring", colleagues_lists.pop())
+        return await send(sender, role, request, *arguments)
+
+    page = upload(site, "Fall", room_list(Elm="20,,"))
+    monkeypatch.setattr(CommandSender, "send_admin_command", overtake)
+    page.submit()
+    assert (seats(site), seats(site, "Oak")) == ({"Fall": 20, "Spring": 20}, {"Fall": 40, "Spring": 50})
 
 
 def test_the_command_copies_changes_unless_it_is_limited_to_one_term(site):

@@ -1,6 +1,6 @@
 """Combine a user's room list with the changes that others have saved since the user read the term's rooms."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from typing import Final
 
 from ops.services.plans import Note
@@ -37,7 +37,8 @@ def reapply_changes(history: RequestHistory, rooms: TermRoomList, read_seq: int)
         latest_name = term.latest_id(position, read_seq)
         own_room = own_rooms.pop(own_names.get(old_room.id, old_room.id), None)
         if own_room is None:
-            merged.pop(latest_name, None)
+            if latest_name not in own_rooms:  # otherwise the list's rename is already saved
+                merged.pop(latest_name, None)
         elif own_room != old_room:
             merged[latest_name] = _merge_room(old_room, own_room, merged.get(latest_name, old_room))
             if merged[latest_name].id != latest_name:
@@ -80,5 +81,5 @@ def _changed_names(old: Catalog, new: Catalog) -> set[str]:
 
 
 def changes_any_room(history: RequestHistory, lists: Iterable[TermRoomList]) -> bool:
-    terms: Mapping[str, TermRoomHistory] = history.terms
+    terms = history.terms
     return any(each.term not in terms or _changed_names(terms[each.term].catalog, each.catalog) for each in lists)

@@ -47,6 +47,8 @@ def blocking_request(refusal: Res | Result) -> int | None:
 def refusal_in_words(answer: Res | Result, translate: Translations) -> str:
     if overtaking_seq(answer.reason):
         return translate(f"refused.{_overtaking_code(answer)}")
+    if isinstance(answer.reason, DetailedReason) and answer.reason.code == ReasonCode.LIST_CHANGED:
+        return translate("room_lists.changed")
     code = _refusal_code(answer)
     problem = translate.table("refused").get(code) or translate("refused.unexplained", code=code)
     return f"{problem} {refusal_detail(answer, translate)}"

@@ -71,5 +71,16 @@ def find_changed_rooms(old: CheckedCatalog, new: CheckedCatalog, names: Mapping[
     return changed_rooms
 
 
+def find_misrecorded_renames(old: CheckedCatalog, new: CheckedCatalog, renamed: Set[int]) -> list[str]:
+    """Return the rooms whose position has another name although it is not `renamed`, or the same one although it is."""
+    wrong_rooms = []
+    for position, room in enumerate(old.order):
+        is_listed = room in old.kinds or room in old.parts
+        has_other_name = new.order[position : position + 1] != [room]
+        if (is_listed and has_other_name) != (position in renamed):
+            wrong_rooms.append(room)
+    return wrong_rooms
+
+
 def _resolve_strings(event: events.CatalogAdopted, texts: Iterable[Any]) -> list[str]:
     return [event.words[word] if event.words else word for word in texts]

@@ -124,6 +124,11 @@ class CheckedTerm:
     rules: CheckedRules | None = None
     closures: CheckedClosures = field(default_factory=CheckedClosures)
 
+    @property
+    def is_unused(self) -> bool:
+        has_closures = self.closed or (self.dated is not None and self.dated.has_closures)
+        return not (self.held or self.confirmed or self.ended or self.denied or has_closures)
+
     def active_allocations(self) -> list[CheckedAllocation]:
         return [*self.held.values(), *self.confirmed.values()]
 

@@ -20,6 +20,7 @@ from projections.rooms.audit.checked_catalog import (
     CheckedCatalog,
     build_catalog_from_event,
     find_changed_rooms,
+    find_misrecorded_renames,
     with_current_names,
 )
 from projections.rooms.audit.checked_directory import CheckedDirectory
@@ -347,8 +348,16 @@ class RoomsChecker:
         if old is None or new is None or old.week_one != new.week_one or old.term_days & ~new.term_days:
             term.reversible.clear()
 
+    def _check_renames(self, term: CheckedTerm, rooms: CheckedCatalog, positions: Iterable[int]) -> None:
+        if term.is_unused and self._directory.format_level < 7:
+            self._report_violation("activation", f"a rename in the unused term {term.name} precedes format level 7")
+        for room in find_misrecorded_renames(term.rooms, rooms, set(positions)):
+            self._report_violation("conservation", f"the recorded renames do not match the new name of room {room}")
+
     def _replace_catalog(self, event: events.TermRelisted) -> None:
         term, rooms = self._terms[event.number], self._catalogs[event.catalog_id]
+        if event.renamed:
+            self._check_renames(term, rooms, event.renamed)
         old_catalog, term.rooms = term.rooms, rooms
         names = {old_catalog.order[position]: rooms.order[position] for position in event.renamed}
         term.names |= {old_name: names.get(new_name, new_name) for old_name, new_name in term.names.items()} | names

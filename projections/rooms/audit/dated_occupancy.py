@@ -34,6 +34,10 @@ class DatedOccupancy:
         self.calendar: CheckedCalendar | None = None
         self.term_days = self._class_days = EVERYTHING
 
+    @property
+    def has_closures(self) -> bool:
+        return any(self._closed_times.values())
+
     def add(self, transaction: Transaction, booking: CheckedBooking) -> None:
         self.bookings[transaction] = booking
         self._index_rooms(transaction)

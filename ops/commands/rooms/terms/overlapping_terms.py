@@ -14,6 +14,8 @@ from ops.config.cluster_options import ClusterOptions
 from ops.errors import OperationError
 from ops.services.plans import Actor
 from ops.services.server_requests import refusal_error
+from ops.services.terms.concurrent_lists import ATTEMPTS_MAX
+from ops.services.terms.list_commands import is_stale_list
 from ops.services.terms.name_conflicts import check_term_dates
 from ops.services.terms.term_dates import find_term_calendar
 from ops.services.terms.years import plan_year_additions
@@ -45,7 +47,9 @@ def check_room_names(cluster: ClusterOptions, term: str, dates: SetTermDates | N
         check_term_dates(history, config, term, dates and changed_calendar(old_calendar, dates))
 
 
-def add_rooms_to_years(config: ClusterConfig, history: RequestHistory | None, principal: Principal, term: str) -> None:
+def add_rooms_to_years(
+    cluster: ClusterOptions, config: ClusterConfig, history: RequestHistory | None, principal: Principal, term: str
+) -> None:
     """Add a term's new rooms to the years that it overlaps. A failure only warns, because the term was changed."""
     if history is None:
         echo(
@@ -54,10 +58,15 @@ def add_rooms_to_years(config: ClusterConfig, history: RequestHistory | None, pr
             err=True,
         )
         return
-    plan = plan_year_additions(history, Actor.with_key(principal), term)
-    if plan is None:
-        return
-    answer = Sender(config).send(plan.command, plan.role)
+    for _ in range(ATTEMPTS_MAX):
+        plan = plan_year_additions(history, Actor.with_key(principal), term)
+        if plan is None:
+            return
+        answer = Sender(config).send(plan.command, plan.role)
+        if not is_stale_list(answer):
+            break
+        history = read_current_history(cluster) or history
+    assert plan is not None
     years = ", ".join([plan.command.term, *(edit.term for edit in plan.command.other_terms)])
     if isinstance(answer, Res):
         error = refusal_error(f"add the new rooms to {years}", answer)

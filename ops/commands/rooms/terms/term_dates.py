@@ -143,7 +143,7 @@ def term_dates(
 
     def finish(receipt: Receipt | None) -> ReplyDetails:
         history = local_log(cluster).after(receipt)
-        add_rooms_to_years(config, history, principal, name)
+        add_rooms_to_years(cluster, config, history, principal, name)
         open_years_for_gaps(config, history, principal)
         return _describe_change(command, history, output, receipt)
 

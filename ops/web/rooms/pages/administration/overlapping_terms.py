@@ -9,6 +9,8 @@ from starlette.requests import Request
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.messages import Res
 from ops.services.errors import InvalidInput
+from ops.services.terms.concurrent_lists import ATTEMPTS_MAX
+from ops.services.terms.list_commands import is_stale_list
 from ops.services.terms.name_conflicts import TwoRoomNames, conflict_in_words
 from ops.services.terms.opening import TermRoomList, ends_import_undo
 from ops.services.terms.renames import RenameStep
@@ -62,9 +64,12 @@ def preview_other_terms(
 
 async def add_rooms_to_years(request: Request, sender: CommandSender, history: RequestHistory, term: str) -> bool:
     """Return whether all years have the rooms now."""
-    plan = plan_year_additions(history, signed_in_user(request).actor, term)
-    if plan is None:
-        return True
-    action = PageAction(request, "gave a term its rooms", term=plan.command.term)
-    answer = await action.send(sender, plan.command, plan.role)
-    return answer is not None and not isinstance(answer, Res)
+    for _ in range(ATTEMPTS_MAX):
+        plan = plan_year_additions(history, signed_in_user(request).actor, term)
+        if plan is None:
+            return True
+        action = PageAction(request, "gave a term its rooms", term=plan.command.term)
+        answer = await action.send(sender, plan.command, plan.role)
+        if not is_stale_list(answer):
+            return answer is not None and not isinstance(answer, Res)
+    return False
