@@ -4,15 +4,25 @@ import itertools
 import os
 import shutil
 import signal
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from nodes.replication.status_client import fetch_status
+from nodes.rooms.clients.sender import Sender
+from nodes.rooms.principals import OPERATOR
+from nodes.rooms.wire.messages import OpenRequest
 from ops.cluster.status_polling import why_cluster_not_ready
+from ops.log.reader import open_log_readonly
+from ops.services.plans import Actor
+from ops.services.terms.list_commands import plan_room_lists
+from ops.services.terms.opening import TermRoomList
+from projections.rooms.domain.catalog import Catalog, Room
+from projections.rooms.history.store import RequestHistory
 from tests.process.running_cluster import RunningCluster, aulario, metrics, wait_for
-from tests.process.verdict import Journal, events_of
+from tests.process.verdict import Journal, events_of, is_written
 from tests.process.wire_client import LATER, Clients, Dealer, ack, new_id, sol
 
 CLUSTER = ("--faculties", 2, "--restart", "--full-exchange")
@@ -244,6 +254,39 @@ def test_status_names_a_key_that_this_machine_does_not_allow(healed: RunningClus
     (tmp_path / "keys/revoked").mkdir(exist_ok=True)
     (tmp_path / "keys/revoked/server-b").touch()
     assert aulario("status", "--config", config).stderr.startswith("server-b uses a revoked key\n")
+
+
+def test_a_rename_reaches_all_terms_or_none_if_the_primary_is_killed(healed: RunningCluster, term: str) -> None:
+    terms = [f"{term}-{number}" for number in range(3)]
+    oak, curie = (Room(name, "classroom", "Main", 40) for name in ("Oak", "Curie"))
+    sender = Sender(healed.config)
+    for name in terms:
+        assert sender.send(OpenRequest(new_id(), name, (oak,)), OPERATOR).receipt
+    primary, backup = healed.active(), healed.passive()
+    lists = [TermRoomList(name, Catalog.in_given_order([curie]), (("Oak", "Curie"),)) for name in terms]
+    with open_log_readonly(Path(primary["data"])) as log:
+        plan = plan_room_lists(RequestHistory.of(log.batches()), Actor.with_key(OPERATOR), lists)
+
+    healed.kill(backup["pid"], signal.SIGSTOP)  # so that the primary dies after deciding, but before it can commit
+    with ThreadPoolExecutor() as pool:
+        reply = pool.submit(sender.send, plan.command, plan.role)
+        wait_for(lambda: is_written(Path(primary["data"]), plan.command.transaction_id, primary["seq"]), "a decision")
+        healed.kill(primary["pid"])
+        healed.thaw()
+        reply.result()
+    healed.wait_ready()
+    assert sender.send(plan.command, plan.role).receipt
+    sender.close_connections()
+
+    history = RequestHistory()
+    renamed_counts = []
+    with open_log_readonly(Path(healed.active()["data"])) as log:
+        for batch in log.batches():
+            history.apply(batch)
+            renamed_counts.append(
+                sum(name in history.terms and "Curie" in history.terms[name].catalog.ids for name in terms)
+            )
+    assert (set(renamed_counts), renamed_counts[-1]) == ({0, 3}, 3)
 
 
 # -- switchover

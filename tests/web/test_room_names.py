@@ -133,7 +133,7 @@ def test_a_collision_is_named_before_any_term_changes(registrar, check_look):
     registrar.book(fall, "Logic")
     registrar.book(short, "Ethics")
     refused = registrar.send_rooms(fall, ["Pine"], "--all-terms")
-    assert (refused.returncode, "2026-10-12" in refused.stderr) == (1, True)
+    assert (refused.returncode, "2026-10-12" in refused.stdout, "--renamed" in refused.stderr) == (1, True, False)
     page = registrar.upload(fall, ["Pine"], language="es")
     page.check("[name=todos]")
     assert page.submit().status == 400

@@ -21,7 +21,6 @@ from nodes.rooms.wire.messages import (
     UNKNOWN,
     DroppedMessage,
     InvalidMessage,
-    OpenRequest,
     PlacementsRequest,
     Receipt,
     RegistrarAnswer,
@@ -46,7 +45,7 @@ from ops.config.cluster_options import ClusterOptions
 from ops.services.server_requests import exit_status_of, is_unanswered
 from ops.text.formatting import format_count, printable_text
 from ops.text.output_formats import JSON
-from projections.rooms.commands import NOT_FREE, RELEASED, CorrectPlacements
+from projections.rooms.commands import RELEASED, CorrectPlacements, DetailedReason, ReasonCode
 
 FACULTY_ID = click.IntRange(0, ID_MAX)
 
@@ -134,7 +133,8 @@ def send_and_print_reply(
     if isinstance(answer, TermClosedReply) and answer.term == config.current_term:
         effect = "requests that name no term default to it and will now be refused"
         echo(f"note: {printable_text(answer.term)} is the current term: {effect}; see aulario term use", err=True)
-    if isinstance(request, OpenRequest) and isinstance(answer, Res) and answer.code == NOT_FREE:
+    reason = answer.reason if isinstance(answer, Res) else None
+    if isinstance(reason, DetailedReason) and reason.code == ReasonCode.ROOM_MUST_STAY:
         click.echo('note: if that room was only renamed in the file, add --renamed "OLD=NEW"', err=True)
     raise click.exceptions.Exit(exit_code)
 
