@@ -21,9 +21,9 @@ def test_room_import_replaces_sample_rooms_and_asks_about_renamed_allocated_room
 
     site.run(*request, "--new")
     preview_rooms(page, "2030-3", ROOMS.replace("101", "101 Turing"))
-    assert "Un aula reservada no está en el archivo. ¿Cambió de nombre?" in page.text("fieldset")
+    assert "El archivo retira un aula y agrega otra parecida. ¿Cambió de nombre?" in page.text("fieldset")
     check_look(page, "renamed-room")
-    page.check("101 Turing es el aula 101")
+    page.select("#renombra-1", "101 Turing es el nuevo nombre de 101")
     page.click("Usar estas aulas")
     assert "101%20Turing" in page.find("#plan a.taken")["href"]
 
