@@ -21,7 +21,8 @@ def test_success_on_one_machine_clears_a_refusal_on_the_other(tmp_path):
             return [server["jobs"].get("import", {}).get("failing") for server in machines.status()["servers"]]
 
         # A cluster that was installed as in the guide has no rooms yet.
-        assert (send("a", 24), machines.allocations("a")) == (1, [])
+        refused = machines.attempt("a", "aulario request Art 1 0 --faculty 1")
+        assert (refused.returncode, "aulario term open" in " ".join(refused.stdout.split())) == (1, True)
         for listing in ("aulario today", "aulario room list"):
             assert "--rooms FILE" in machines.attempt("a", listing).stderr
         (machines.home("a") / "rooms.csv").write_text(
