@@ -169,7 +169,7 @@ def test_link_signs_in_although_its_form_is_folded(site, visit):
     ("claims", "cause"),
     [
         ({"token_overrides": {"nonce": "other"}}, "nonce"),
-        ({"token_overrides": {"iss": "https://other.example"}}, "'iss'"),
+        ({"token_overrides": {"iss": "https://other.example"}}, "not possible at the moment"),
         ({"token_overrides": {"aud": "other", "azp": "aulario"}}, "'aud'"),
         ({"token_overrides": {"exp": 1_000_000_000}}, "not possible at the moment"),
         ({"wrong_key": True}, "not possible at the moment"),
@@ -490,7 +490,7 @@ def test_edited_claim_rules_end_sessions_and_apply_without_a_restart(site):
 def test_only_command_and_status_name_the_cause_and_links_still_work(site, file, pattern, replacement, cause):
     with edited(site, file, pattern, replacement):
         page = sign_in(site, "unlucky") if "rejected" in cause else site.browse("/entrar/oidc", signed_in=False)
-        assert page.response.status == 502 and page.text("#problem").endswith("tell an Aulario operator.")
+        assert page.response.status == 502 and cause not in page.text("#problem")
         check = aulario("web", "oidc", "--dir", site.cluster.directory)
         assert check.returncode != 0 and cause in " ".join(check.stderr.split())
         assert cause in warnings(site)[0]

@@ -32,6 +32,8 @@ class MismatchCause(NamedTuple):
     detail: str = ""
 
     def in_words(self, translate: Translations) -> str:
+        if self.code == "refused" and not translate.shows_internals:
+            return translate("plan.refused_by_servers")
         return translate(f"plan.differs.{self.code}", room=self.room, detail=self.detail)
 
 

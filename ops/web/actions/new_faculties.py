@@ -12,6 +12,8 @@ from ops.services.imports.new_faculties import plan_new_faculties
 from ops.web.actions.commands import CommandSender
 from ops.web.actions.page_action import PageAction
 from ops.web.live.log_follower import LogFollower
+from ops.web.sessions import translations_for
+from ops.web.views.localization import refusal_in_words
 from projections.rooms.commands import ACCEPTED
 
 
@@ -38,7 +40,7 @@ class UnknownFaculties:
             action = PageAction(request, "added faculties", faculties=offer.names)
             answer = await action.send(commands, DirectoryRequest(str(uuid4()), offer.to_directory_change))
             if answer is None:
-                self.error = "the cluster did not confirm the change"
+                self.error = translations_for(request)("terms.unknown")
             elif isinstance(answer, Res) and answer.status != ACCEPTED:
-                self.error = answer.reason or answer.status
+                self.error = refusal_in_words(answer, translations_for(request))
         return self.error is None

@@ -41,7 +41,7 @@ from ops.web.routes import Access, PageRoute
 from ops.web.server import render_page_in_worker, render_template, translations_for
 from ops.web.sessions import current_user, signed_in_user
 from ops.web.views.links import BETWEEN_TERMS_PATH, BOOKING_PATH, url_with_query
-from ops.web.views.localization import blocking_request, refusal_in_words
+from ops.web.views.localization import blocking_request, is_outage, refusal_in_words
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.commands import ACCEPTED, Result
 from projections.rooms.decisions.term_dates import changed_calendar
@@ -278,6 +278,8 @@ def _date_change_from_form(form: FormData, edit: FormEdit) -> DateChange:
 
 
 def _describe_refusal(refusal: Res | Result, translate: Translations) -> str:
+    if is_outage(refusal):
+        return refusal_in_words(refusal, translate)
     text = translate_refusal(refusal.reason, translate) or translate.table("refused").get(refusal.code or "")
     return text or translate("refused.other", code=refusal.code or refusal.status)
 

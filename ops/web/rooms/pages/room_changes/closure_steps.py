@@ -44,7 +44,7 @@ from ops.web.rooms.pages.room_changes.affected_sections import (
 )
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
-from ops.web.views.localization import redirect_with_refusal
+from ops.web.views.localization import is_outage, redirect_with_refusal, refusal_detail
 from projections.rooms.commands import UNAVAILABLE, Result
 from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.periods import union
@@ -283,6 +283,8 @@ def _describe_failure(pending: PendingSteps, translate: Translations) -> str:
     refusal = pending.refusal
     if refusal is None:
         return ""
+    if is_outage(refusal):
+        return f"{translate('steps.unavailable')} {refusal_detail(refusal, translate)}"
     if len(pending.done) < len(pending.plan.openings):  # the servers' reason would name the year
         return translate("steps.year_not_opened", code=refusal.code or refusal.status)
     return translate_refusal(refusal.reason, translate) or refusal.code or ""
