@@ -211,6 +211,26 @@ def test_a_correction_is_applied_once_and_its_id_cannot_be_reused(writer):
     assert writer.last_seq() == last
 
 
+def test_a_reopening_names_its_closure_and_can_be_undone(writer):
+    writer.request("a")
+    painting = writer.correct("painting", closes=["A-1"], move=True, until="2026-10-30")["receipt"]["seq"]
+    asbestos = writer.correct("asbestos", closes=["A-1"], on="2026-10-12")["receipt"]["seq"]
+    refusal = writer.correct("unclear", reopens=["A-1"], status=409)
+    assert f"event {asbestos}" in str(refusal) and "all_closures" in str(refusal)
+
+    fields = {"reopens": ["A-1"], "closures": [painting], "returns": True}
+    reopening = writer.correct("reopen", **fields)
+    assert {change["to"] for change in reopening["changes"]} == {"A-1"}
+    assert "October 12) stays in force" in reopening["warning"]
+    assert writer.correct("reopen", **fields)["receipt"]["seq"] == reopening["receipt"]["seq"]
+
+    undo = writer.correct("undo", undoes=reopening["receipt"]["seq"])
+    assert writer.correct("undo", undoes=reopening["receipt"]["seq"])["receipt"]["seq"] == undo["receipt"]["seq"]
+    writer.correct("undo twice", undoes=reopening["receipt"]["seq"], status=409)
+    writer.correct("still unclear", reopens=["A-1"], status=409)
+    assert writer.correct("all", reopens=["A-1"], all_closures=True)["warning"] is None
+
+
 def test_changes_in_a_running_term_apply_from_today_and_name_their_meetings(api, writer):
     section = {"faculty_id": 1, "transaction_id": writer.request("a", hours=["MO 14:00-16:00"])["id"]}
     api.run("term", "dates", writer.term, "2026-08-10", "2026-09-11")

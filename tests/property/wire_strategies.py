@@ -27,6 +27,7 @@ from projections.rooms.commands import (
     Amendment,
     Answer,
     Change,
+    ClosurePart,
     Days,
     PlacementChange,
     Proposal,
@@ -169,6 +170,7 @@ placement_changes = st.builds(PlacementChange, ids, names, texts, nothing | text
     PlacementChange.as_simple_change
 )
 closures = st.builds(RoomPeriod, names, flags, hours, weeks).filter(lambda closure: closure.hours or closure.weeks)
+closure_parts = st.builds(ClosurePart, st.integers(1, 2**40), few(names), hours, weeks)
 corrections = st.builds(
     CorrectRequest, names, names, texts, few(names), few(names), few(changes), attributions, numbers
 )
@@ -190,6 +192,10 @@ placements = built(
     first=days,
     last=days,
     dismisses=few(st.tuples(ids, names)),
+    vacates=few(names),
+    lifts=few(closure_parts),
+    restores=few(closure_parts),
+    refills=few(names),
     attribution=attributions,
     since_minute=minutes,
 )

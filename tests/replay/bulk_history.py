@@ -6,7 +6,7 @@ Random histories mostly change one thing at a time, and a set with one member ha
 from datetime import date, timedelta
 
 from projections.rooms import commands
-from projections.rooms.commands import Amendment, Change, PlacementChange, RoomPeriod
+from projections.rooms.commands import Amendment, Change, ClosurePart, PlacementChange, RoomPeriod
 from projections.rooms.directory import events
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.import_answers import HEADERS_PER_FACULTY_MAX
@@ -176,11 +176,24 @@ class BulkHistory:
         yield self._correction(dismisses=tuple((1, name) for name in names("denied {}")))
         yield self._correction(changes=moves("B", hours=HOURS[:-2], weeks=to_weeks([10])))
         yield self._correction(closes=names("A{}"), changes=moves(None), at=PERIODS)
+        closure_seq = self.campus.history.seq
+        lifts = tuple(ClosurePart(closure_seq, names("A{}"), *period) for period in PERIODS)
+        yield self._correction(reopens=names("A{}"), lifts=lifts)
+        yield inverse_of(self.campus.history, self.campus.history.seq, "close again", OPERATOR, "test")
         yield self._correction(reopens=names("A{}"))
+        yield self._correction(
+            changes=tuple(
+                PlacementChange(1, CLASSES[each], f"B{each}", f"A{each}", HOURS[:-2], to_weeks([10]))
+                for each in MEMBERS
+            ),
+            refills=names("A{}"),
+        )
+        yield self._correction(changes=moves("B", hours=HOURS[:-2], weeks=to_weeks([10])), vacates=names("A{}"))
         yield commands.Correct("close", TERM, OPERATOR, "test", closes=names("G{}"))
         yield commands.Correct("reopen", TERM, OPERATOR, "test", reopens=names("G{}"))
         yield self._correction(closures=tuple(RoomPeriod(room, True, HOURS) for room in names("L{}")))
-        yield self._correction(reopens=names("L{}"), at=(Period(HOURS, to_weeks([2])),))
+        lifts = (ClosurePart(self.campus.history.seq, names("L{}"), HOURS, to_weeks([2])),)
+        yield self._correction(reopens=names("L{}"), at=(Period(HOURS, to_weeks([2])),), lifts=lifts)
         yield amend({}, details=named_texts("new {}"), origin=named_texts("new {}"), needs=LABELS[1:], name="New")
         yield amend({"since": day(3)}, accounts=names("substitute{}@example.edu"))
         yield amend({"first": day(9), "last": day(9, 6)}, cancels=True)

@@ -139,6 +139,8 @@ def named_record(entry):
             changes=[events.PlacementMoved(*change) for change in record.changes],
             amendments=[events.Amended(*amendment) for amendment in record.amendments],
             closures=[events.ClosedFor(*closure) for closure in record.closures],
+            lifts=[events.ClosureNamed(*part) for part in record.lifts],
+            restores=[events.ClosureNamed(*part) for part in record.restores],
         )
     elif entry.type in ("Reserved", "Denied"):
         record = record._replace(extra=events.recorded_requirements_of(record))

@@ -12,6 +12,7 @@ from projections.rooms.directory.format_levels import SETTINGS_LEVEL
 from projections.rooms.directory.grants import LINK, Grant
 from projections.rooms.directory.state import Directory
 from projections.rooms.state.write_model import WriteModel
+from tests.replay.closure_history import ClosureHistory
 from tests.replay.coverage import CONSTANTS, REQUIRED, constant_fields, dicts_in
 from tests.replay.dict_orders import ORDERED, UNORDERED, key_orders
 from tests.replay.generated_history import GeneratedHistory
@@ -21,11 +22,14 @@ SEEDS = (0, 1, 2, 3, 4)
 OPERATIONS = 60
 LONG_SEEDS = (6, 22, 28, 29, 38)
 LONG_OPERATIONS = 250
+CLOSURE_SEEDS = (0, 1)
+CLOSURE_STEPS = 24
 
 
 @pytest.fixture(scope="module")
 def coverages(check_once):
     short = [check_once(check_every_operation, GeneratedHistory, seed, OPERATIONS) for seed in SEEDS]
+    short += [check_once(check_every_operation, ClosureHistory, seed, CLOSURE_STEPS) for seed in CLOSURE_SEEDS]
     return short + [check_once(check_long_history, GeneratedHistory, seed, LONG_OPERATIONS) for seed in LONG_SEEDS]
 
 
@@ -37,6 +41,11 @@ def test_a17_all_copies_agree_after_every_operation(seed, check_once):
 @pytest.mark.seeds(*LONG_SEEDS)
 def test_a17_snapshots_of_a_long_history_agree_with_its_replay(seed, check_once):
     check_once(check_long_history, GeneratedHistory, seed, LONG_OPERATIONS)
+
+
+@pytest.mark.seeds(*CLOSURE_SEEDS)
+def test_a17_all_copies_agree_after_every_change_of_overlapping_closures(seed, check_once):
+    check_once(check_every_operation, ClosureHistory, seed, CLOSURE_STEPS)
 
 
 @pytest.mark.summary

@@ -34,7 +34,10 @@ def close_twice(site):
 
 
 def preview(browse, action, first, last, term="Fall", language="en", rooms=("Ash",)):
+    """Preview a closure, or the reopening that lifts every closure on its dates."""
     page = browse(closure_form(action, rooms, term, desde=first, hasta=last, motivo="works"), language=language)
+    for name in page.texts("#closures label"):
+        page.check(name)
     page.submit()
     return page
 
@@ -54,15 +57,76 @@ def test_reopening_names_the_closures_of_every_term_and_can_spare_one(site, brow
         "Move one section of term Spring back.",
     ]
 
-    assert "To keep a closure, go back" in page.text("#lifted")
     page.click("Back")
-    page.fill("Until", "2027-01-31")
+    check_look(page, "reopening-choice")
+    page.uncheck(page.text("#closures label:last-child"))
     page.submit()
     page.click("Reopen, and move it back")
     assert page.text("#summary") == "Done. One section moved back."
     assert page.text("#lifted p") == "One closure was lifted:"
-    assert page.texts("#lifted li") == [f"{ROOF}; it remains in force December 1 to January 24 and February 1 to 12"]
+    assert page.texts("#lifted li") == [f"{ROOF}; it remains in force December 1 to January 24"]
     assert days_in(site, "Ash", "Chemistry")[:2] == ["2027-01-26", "2027-03-02"]
+
+
+def test_a_reopening_asks_which_closure_ends_and_leaves_a_move_by_hand(site, visit):
+    close(site, "2026-11-09", "2026-11-30", "painting")
+    close(site, "2026-11-16", "2026-11-17", "asbestos")
+    site.run("room", "move", "Elm", "--to", "Oak", "--on", "2026-11-23", "--reason", "piano")
+    page = visit(closure_form("reabrir", ["Ash"]), language="en")
+
+    def press(name):
+        with page.expect_navigation():
+            page.get_by_role("button", name=name).click()
+
+    press("Preview")
+    assert page.inner_text("p.error") == "Several closures cover these dates. Check those to lift."
+    page.locator("#closures").get_by_label("painting").check()
+    press("Preview")
+    press("Reopen, and move it back")
+    assert days_in(site, "Ash", "Algebra")[-4:] == ["2026-11-09", "2026-11-30", "2026-12-07", "2026-12-14"]
+    assert days_in(site, "Oak", "Algebra") == ["2026-11-23"]
+
+
+def test_an_outdated_preview_loses_its_button(site, browse):
+    closing = preview(browse, "cerrar", "2026-11-09", "2026-11-20")
+    steps = preview(browse, "cerrar", "2026-11-09", "2027-01-08")
+    urls = closing.url, steps.url
+    assert book(site, "Talk", "Fall", "2026-11-10 14-15", "Ash") == "ACCEPTED"
+    steps.submit()
+    closing.submit()
+    assert "changed while the page was open" in closing.text(".refusal")
+    assert "Talk" in closing.text("main")
+    for url in urls:
+        assert not browse(url).count("main button.main")
+
+    closing.submit()
+    reopening = preview(browse, "reabrir", "2026-11-09", "2026-11-20")
+    close(site, "2026-11-16", "2026-11-17", "asbestos")
+    reopening.submit()
+    assert "Go back, and preview it again" in reopening.text(".refusal")
+    assert not reopening.count("main button.main")
+
+
+def test_the_forms_about_rooms_refuse_a_coordinator_before_they_are_filled_in(site, browse):
+    coordinator = browse("/", "faculty:1")
+    assert coordinator.get(closure_form("mover", ["Ash"])).status == 200
+    for url in (closure_form("cerrar", ["Ash"]), closure_form("reabrir", ["Ash"]), "/periodos/cerrar?periodo=Fall"):
+        assert coordinator.get(url).status == 403
+
+
+def test_the_booking_form_says_that_a_room_is_closed(site, browse):
+    close(site, "2026-11-09", "2026-11-20", "painting", "Oak")
+    page = browse("/pedir/aula?periodo=Fall&aula=Oak&fecha=2026-11-10&inicio=14:00&fin=15:00", language="en")
+    assert "Oak is closed at this time on" in page.text("main")
+    assert "not free" not in page.text("main")
+
+
+def test_undoing_a_closure_between_terms_moves_the_sections_of_both_terms_back(site, browse):
+    dates = "--from", "2026-12-01", "--until", "2027-02-12"
+    [result] = site.rows("room", "close", "Ash", *dates, "--reason", "roof", "--move", "--across-terms", "--yes")
+    page = browse(f"/registro/{result['steps'][-1]['seq']}/deshacer", language="en")
+    page.submit()
+    assert page.text("#summary") == "Done. 2 sections moved back."
 
 
 def test_reopening_within_one_term_names_only_what_is_still_closed_on_its_dates(site, browse):
@@ -90,12 +154,12 @@ def test_reopening_within_one_term_names_only_what_is_still_closed_on_its_dates(
 def test_the_command_names_the_closures_that_it_lifts(site):
     close_twice(site)
     reopen = "room", "reopen", "Ash", "--reason", "finished", "--from", "2027-02-08", "--until", "2027-02-12"
-    [result] = site.rows(*reopen, "--across-terms", "--dry-run")
+    [result] = site.rows(*reopen, "--across-terms", "--all", "--dry-run")
     lifted = [(closure["semester"], closure["reason"]) for closure in result["lifted_closures"]]
     assert lifted == [("Spring", "painting"), (YEAR, "roof")]
 
-    output = site.run(*reopen, "--term", "Spring")
-    assert f"{PAINTING}; it remains in force February 1 to 7 and February 13 to 26" in " ".join(output.split())
+    output = " ".join(site.run(*reopen, "--term", "Spring", "--closure", result["lifted_closures"][0]["seq"]).split())
+    assert f"{PAINTING}; it remains in force February 1 to 7 and February 13 to 26" in output
     assert "“roof”" not in output
     assert f"{ROOF}; it remains in force December 1 to February 7" in " ".join(site.run(*reopen).split())
 
@@ -107,11 +171,11 @@ def test_the_command_names_the_closures_that_it_lifts(site):
         (("2026-12-01", "2027-02-12"), ("2027-01-04", "2027-01-08"), "December 1 to February 12"),
     ],
 )
-def test_a_closure_within_another_warns_that_it_leaves_no_record(site, browse, check_look, outer, inner, dates):
+def test_a_closure_within_another_says_that_it_is_recorded_too(site, browse, check_look, outer, inner, dates):
     close(site, *outer, "roof")
     page = preview(browse, "cerrar", *inner, rooms=["Ash", "Fir"])
     assert page.texts("#covering li") == [f"“roof” (Ash, {dates})"]
-    assert "not recorded separately" in page.text("#covering")
+    assert "is recorded too" in page.text("#covering")
     check_look(preview(browse, "cerrar", *inner, language="es"), f"closure-within-another-{inner[0]}")
     assert not preview(browse, "cerrar", inner[0], "2027-02-19").count("#covering")
 

@@ -1,7 +1,10 @@
 """Undo a correction, a release or a reinstatement."""
 
+from functools import partial
+
 from nodes.rooms.principals import Principal
 from ops.services.bookings.attempts import Attempt
+from ops.services.closures.undoing import plan_partial_undo, returns_to_closed_room
 from ops.services.errors import Forbidden
 from ops.services.plans import Actor, CommandPlan
 from projections.rooms.commands import CorrectPlacements, Reinstate, Release
@@ -15,7 +18,7 @@ from projections.rooms.queries.release_undo import (
     inverse_of_release,
     release_step_at,
 )
-from projections.rooms.queries.undo import inverse_of
+from projections.rooms.queries.undo import UndoRefused, inverse_of
 
 
 def plan_undo(
@@ -24,7 +27,15 @@ def plan_undo(
     """Plan the undo of correction `seq`, except for meetings that ended by `now`. Raises UndoRefused or Forbidden."""
     role = role_for_undo(history, actor, seq)
     empty = attempt.empty_correction("", role, history.seq)
-    command = inverse_of(history, seq, attempt.id, empty.actor, empty.reason, now)
+    lift_closure = partial(plan_partial_undo, history, actor, seq, attempt, whole_term=now is None)
+    try:
+        command = inverse_of(history, seq, attempt.id, empty.actor, empty.reason, now)
+    except UndoRefused as refusal:
+        if refusal.conflict is None or (plan := lift_closure()) is None:
+            raise
+        return plan
+    if command.concerns_closures and returns_to_closed_room(history, command) and (plan := lift_closure()):
+        return plan
     return CommandPlan(command._replace(read_seq=empty.read_seq), role)
 
 

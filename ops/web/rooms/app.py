@@ -52,6 +52,7 @@ from ops.web.rooms.pages.bookings import (
 )
 from ops.web.rooms.pages.lecturers import my_week, own_booking
 from ops.web.rooms.pages.room_changes import correction_preview, corrections
+from ops.web.rooms.pages.room_changes.closure_steps import ClosureStepPages
 from ops.web.rooms.pages.schedules import calendars, public_timetable, rooms, utilization, week
 from ops.web.rooms.pages.uploads import example_files, file_downloads, import_undo, imports
 from ops.web.routes import Access
@@ -69,6 +70,7 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
     uploads: Uploads[ImportJob] = Uploads()
     room_lists: PendingLists = Uploads()
     previews = CorrectionPreviews(config, follower)
+    step_pages = ClosureStepPages(config, follower, previews, commands)
     answer_results: answers.ResultStore = Uploads(answers.RESULTS_KEPT)
     batches = room_batch.RoomBatches(follower.history)
 
@@ -108,8 +110,8 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
             *imports.build_routes(config, directory, follower, map_builder, uploads),
             *edit_booking.build_routes(follower, previews),
             *instructors.build_routes(follower, previews),
-            *corrections.build_routes(config, follower, map_builder, commands, previews),
-            *correction_preview.build_routes(follower, previews, commands),
+            *corrections.build_routes(config, follower, map_builder, commands, previews, step_pages),
+            *correction_preview.build_routes(follower, previews, step_pages, commands),
             *release_undo.build_routes(config, follower, commands),
             *request_actions.build_routes(follower, commands),
             *questions.build_routes(follower, commands),

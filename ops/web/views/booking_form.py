@@ -27,14 +27,20 @@ from ops.web.views.date_fields import (
     parse_time_range,
 )
 from ops.web.views.links import format_time_input
-from ops.web.views.room_choice import free_until, room_problems, suitable_rooms, why_no_room_suits
+from ops.web.views.room_choice import (
+    free_until,
+    room_problems,
+    suitable_rooms,
+    unavailable_dates_in_words,
+    why_no_room_suits,
+)
 from ops.web.views.selected_meeting import has_ended
 from ops.web.views.taken_dates_choice import KEEP, SKIP, TakenDatesChoice
 from projections.rooms.domain.catalog import SEATS_MAX, Room
 from projections.rooms.domain.limits import DATES_MAX, LABELS_ASKED_MAX
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, sorted_hours
 from projections.rooms.domain.name_matching import normalize_name
-from projections.rooms.domain.periods import NEVER, Times
+from projections.rooms.domain.periods import NEVER, Times, union
 from projections.rooms.domain.requested_dates import resolve_dates, span_on_date
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.series import Series
@@ -167,6 +173,11 @@ class BookingForm:
 
     def taken_choices(self) -> list[TakenDatesChoice]:
         return [TakenDatesChoice(action, tuple(self.taken_meetings)) for action in self._taken_date_actions]
+
+    def describe_taken_meetings(self) -> str:
+        assert self.room is not None, "only a chosen room has taken meetings"
+        times = union(Times((span_on_date(*meeting, self.calendar),)) for meeting in self.taken_meetings)
+        return " ".join(unavailable_dates_in_words(self._availability, self.room, times, self._translate))
 
     def days_in_words(self, meetings: Sequence[Occurrence]) -> str:
         return join_with_and([date_in_words(meeting.day, self._translate) for meeting in meetings], self._translate)

@@ -37,18 +37,9 @@ def room_problems(
     translate: Translations,
 ) -> Iterator[str]:
     """Yield a sentence for each reason why a faculty cannot book a room at these times."""
-    catalog, calendar = availability.catalog, availability.calendar
-    assert calendar is not None, "rooms are booked by date only in a term with dates"
+    catalog = availability.catalog
     parts = catalog.bits[catalog.ids.index(room.id)]
-    if parts & ~availability.free_during(times):
-        days = [
-            date_in_words(meeting.day, translate)
-            for meeting in calendar.occurrences(times)
-            if parts & ~availability.free_during(Times((span_on_date(*meeting, calendar),)))
-        ]
-        if len(days) > _DATES_SHOWN + 1:
-            days[_DATES_SHOWN:] = [translate("book.more_dates", count=len(days) - _DATES_SHOWN)]
-        yield translate("book.problems.taken", room=room.id, dates=join_with_and(days, translate))
+    yield from unavailable_dates_in_words(availability, room, times, translate)
     if room.seats < requirements.seats:
         yield translate("book.problems.too_small", room=room.id, count=room.seats)
     lacking = [need for need in requirements.needs if not has_feature(need, room.id, room.building, room.labels)]
@@ -58,6 +49,28 @@ def room_problems(
         yield translate(
             "book.problems.kept", room=room.id, faculties=join_with_and(catalog.owning_faculties(parts), translate)
         )
+
+
+def unavailable_dates_in_words(
+    availability: Availability, room: Room, times: Times, translate: Translations
+) -> Iterator[str]:
+    """Yield a sentence with the dates on which a room is closed at these times, and one with those when it is taken."""
+    catalog, calendar = availability.catalog, availability.calendar
+    assert calendar is not None, "rooms are booked by date only in a term with dates"
+    parts = catalog.bits[catalog.ids.index(room.id)]
+    if not parts & ~availability.free_during(times):
+        return
+    days_by_problem: dict[str, list[str]] = {"closed": [], "taken": []}
+    for meeting in calendar.occurrences(times):
+        meeting_times = Times((span_on_date(*meeting, calendar),))
+        if parts & ~availability.free_during(meeting_times):
+            problem = "closed" if parts & availability.closed_during(meeting_times) else "taken"
+            days_by_problem[problem].append(date_in_words(meeting.day, translate))
+    for problem, days in days_by_problem.items():
+        if len(days) > _DATES_SHOWN + 1:
+            days[_DATES_SHOWN:] = [translate("book.more_dates", count=len(days) - _DATES_SHOWN)]
+        if days:
+            yield translate(f"book.problems.{problem}", room=room.id, dates=join_with_and(days, translate))
 
 
 def why_no_room_suits(catalog: Catalog, requirements: Requirements, faculty_id: int, translate: Translations) -> str:

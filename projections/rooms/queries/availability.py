@@ -98,6 +98,14 @@ class Availability:
                 free_mask &= ~rooms
         return free_mask
 
+    def closed_during(self, wanted: Times) -> int:
+        """Return the bitmask of the rooms that are closed at any of these times."""
+        closed_mask = 0
+        for times, rooms in self._closed_rooms_by_times.items():
+            if times.overlaps(wanted):
+                closed_mask |= rooms
+        return closed_mask
+
     def free_for_meeting(self, meeting: Times) -> int:
         """Like `free_during`, but much faster if it is called for many dates of the same weekly times."""
         free_mask = self.catalog.every

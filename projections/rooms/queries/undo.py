@@ -167,6 +167,8 @@ def inverse_of(
     command = _build_command(base, term.catalog, reversals, scopes)
     if command == base != whole_command:
         raise MeetingsEnded(f"all meetings that event {seq} changed have ended")
+    if seq in term.refills:  # its sections make way for the closure again, and may return with the next reopening
+        command = command._replace(vacates=tuple(dict.fromkeys(each.room for each in command.changes if each.room)))
     return closure_reversal.add_links(command, term.catalog, scopes)
 
 

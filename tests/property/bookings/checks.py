@@ -111,7 +111,7 @@ def read_late_undo(campus, before, model, kept_days):
     for term, closed in model.closed.items():
         # A room that is closed again may stay open on those days, because it was in use.
         optional = {fact for fact in closed - before.closed[term] if fact[1] in kept_days}
-        model.closed[term] = closed - (optional - _closed_facts(campus, term))
+        model.reopen(term, optional - _closed_facts(campus, term))
 
 
 def _closed_facts(campus, term):

@@ -434,10 +434,14 @@ class Model:
     sections: dict[str, Section] = field(default_factory=dict)
     rooms: dict[str, dict[Meeting, frozenset[str]]] = field(default_factory=dict)
     closed: dict[str, frozenset] = field(default_factory=dict)
+    closures: dict[tuple[str, str], frozenset] = field(default_factory=dict)
+    """The part of `closed` that each closure covers, by term and transaction id. They may overlap."""
     """The facts of each term's closures, including those outside its present dates."""
 
     def copy(self):
-        return Model(self.today, dict(self.terms), dict(self.sections), dict(self.rooms), dict(self.closed))
+        return Model(
+            self.today, dict(self.terms), dict(self.sections), dict(self.rooms), dict(self.closed), dict(self.closures)
+        )
 
     def with_amended(self, name, new):
         """Return a copy with a changed section."""
@@ -453,6 +457,15 @@ class Model:
         return [
             name for name, section in self.sections.items() if not section.is_released and term in (None, section.term)
         ]
+
+    def set_closure(self, key, facts):
+        self.closures[key] = frozenset(facts)
+        parts = (part for (term, _), part in self.closures.items() if term == key[0])
+        self.closed[key[0]] = frozenset().union(*parts)
+
+    def reopen(self, term, facts):
+        for key in [key for key in self.closures if key[0] == term]:
+            self.set_closure(key, self.closures[key] - facts)
 
     def closed_facts(self, term):
         days = self.terms[term].days()

@@ -114,7 +114,7 @@ class Operations:
         moves = self._random.random() < 0.85
         command = self._maybe_unplaced(self._builder(term, scope).close([room], move=moves))
         operation = self._relocation(term, scope, command, {room: None} if moves else {})
-        operation.expected.closed[term] |= self._closure(term, room, scope)
+        operation.expected.set_closure((term, command.transaction_id), self._closure(term, room, scope))
         operation.must_find_rooms = False
         return operation
 
@@ -128,7 +128,7 @@ class Operations:
         command, returns = builder.reopen([room]), self._random.random() < 0.8
         if returns:
             command = command._replace(changes=moves_back_to_reopened_rooms(builder, [room]))
-        expected.closed[term] -= self._closure(term, room, scope)
+        expected.reopen(term, self._closure(term, room, scope))
         reverses = closing.seq == self._campus.history.seq and scope == closing.operation.scope
         reverses = reverses and expected.closed == closing.before.closed
         if not returns:
@@ -301,9 +301,9 @@ class Operations:
         for name, section in undone.before.sections.items():
             if section != undone.after.sections[name] and name in undone.changed_requirements:
                 expected.sections[name] = section
-        for term, closed in undone.before.closed.items():
-            closed_after = undone.after.closed[term]
-            expected.closed[term] = (expected.closed[term] - (closed_after - closed)) | (closed - closed_after)
+        for key, after in undone.after.closures.items():
+            if (before := undone.before.closures.get(key, frozenset())) != after:
+                expected.set_closure(key, (expected.closures[key] - (after - before)) | (before - after))
         is_last = undone.seq == self._campus.history.seq
         return Operation(command, expected, room_rules.undone(undone.before, undone.after), set(DAYS), is_last)
 

@@ -6,6 +6,7 @@ import click
 
 from nodes.rooms.clients.account import invoking_user_name
 from ops.commands.log.command_log import local_log
+from ops.commands.rooms.catalog.closure_steps import dry_run_plan, submit_steps
 from ops.commands.rooms.catalog.correction_options import (
     CorrectionOptions,
     allow_unplaced_option,
@@ -26,11 +27,13 @@ from ops.commands.terminal.confirmation import ask_confirmation, yes_option
 from ops.commands.terminal.options import NAME, NON_EMPTY_NAME
 from ops.commands.terminal.wrapping import echo
 from ops.config.command_lines import pasteable_command, pasteable_option
-from ops.config.time_zone import current_moment
+from ops.config.time_zone import current_moment, today
 from ops.errors import REFUSED, OperationError
 from ops.services.bookings.correct import RoomMove
 from ops.services.bookings.last_change import find_change_to_undo
 from ops.services.bookings.undo import plan_release_undo, plan_undo
+from ops.services.closures.undoing import plan_undo_across_terms, reopening_that_undoes
+from ops.services.logged_settings import current_configuration
 from ops.services.plans import CommandPlan
 from ops.text.actors import person_in_words
 from ops.text.effects import meeting_days_in_words
@@ -120,6 +123,8 @@ def undo(seq: int | None, is_whole_term: bool, yes: bool, options: CorrectionOpt
     Meetings that have ended since stay as they were. The reversal is a new change, so it can be undone too. It is
     refused if a later change conflicts with it. In a terminal, you must confirm the undo of someone else's.
 
+    The undo of a closure lifts only that closure, and leaves the meetings that were moved by hand since.
+
     If your last change was of another kind, such as an import, nothing is undone, and the error names the remedy.
 
     \b
@@ -168,6 +173,11 @@ def undo(seq: int | None, is_whole_term: bool, yes: bool, options: CorrectionOpt
     is_own = actor == base.actor and is_made_by(history, seq, caller)
     if not is_own and sys.stdin.isatty() and not options.is_dry_run:
         ask_confirmation(f"Event {seq} is not your own change. Undo it?", yes)
+    reopening = reopening_that_undoes(history, seq, whole_term=is_whole_term)
+    if reopening is not None and not (options.transaction_id or options.read_seq):
+        config = current_configuration(options.cluster, local_log(options.cluster))
+        if steps := plan_undo_across_terms(history, config, sender.actor, reopening, options.reason, today()):
+            submit_steps(dry_run_plan(steps, sender), reopening.term, sender)
     submit_correction(CorrectionDraft.from_plan(history, plan, retry_command), sender)
 
 

@@ -14,15 +14,20 @@ from es.name_validation import TEXT_CHARS_MAX, normalize_nfc
 from nodes.rooms import wire
 from nodes.rooms.clients.operator_client import correction_request, payload_of
 from nodes.rooms.wire.messages import DroppedMessage, InvalidMessage, Res, TermChangeReply
-from ops.config.time_zone import today
+from ops.config.time_zone import current_moment, today
+from ops.errors import REFUSED
 from ops.services.bookings import correct, times
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.correction_effects import applied_effects
 from ops.services.bookings.effect_records import SectionEffect, effect_records
+from ops.services.bookings.undo import plan_undo
 from ops.services.closures.lifting import ClosureChoice
 from ops.services.closures.reopening import describe_remaining_closures
 from ops.services.days import DayRange
+from ops.services.errors import InvalidInput
 from ops.services.json_types import Input, Receipt, to_api_receipt
+from ops.services.plans import CommandPlan
+from ops.text.translations import get_translations
 from ops.web.api.endpoints import Name
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import ApiError, invalid_field_error
@@ -45,11 +50,13 @@ from ops.web.api.writing.previews import preview_command
 from ops.web.api.writing.replies import plain_reason, require_result, wait_until_readable
 from ops.web.api.writing.scope_fields import FirstDay, LastDay, OneDay, WholeTerm
 from projections.rooms import commands
-from projections.rooms.commands import CONFLICT, Change, PlacementChange, TermChangeResult
+from projections.rooms.commands import CONFLICT, Change, CorrectPlacements, PlacementChange, TermChangeResult
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.limits import PLACEMENT_CHANGES_MAX, ROOMS_MAX
 from projections.rooms.domain.meeting_times import Hours, hour_texts, week_texts
 from projections.rooms.domain.requirements import NO_SUCH_ROOM
+from projections.rooms.events import Corrected
+from projections.rooms.queries.undo import UndoRefused
 
 _Text = Annotated[str, Meta(max_length=TEXT_CHARS_MAX)]
 _Rooms = Annotated[tuple[Name, ...], Meta(max_length=ROOMS_MAX)]
@@ -105,6 +112,10 @@ class Correction(Input):
     during: Annotated[Name | HourList | None, Meta(description="Only these weekly hours, such as `Mo 12-13`.")] = None
     allow_unplaced: Annotated[bool, Meta(description="Proceed even if some meetings find no other room.")] = False
     amendments: Annotated[tuple[Amendment, ...], Meta(max_length=PLACEMENT_CHANGES_MAX)] = ()
+    undoes: Annotated[
+        Annotated[int, Meta(ge=1)] | None,
+        Meta(description="Instead of other changes, reverse the term's correction that is this event."),
+    ] = None
     dry_run: Annotated[bool, Meta(description="Report the effects without changing anything.")] = False
 
 
@@ -123,7 +134,7 @@ class CorrectionResult(msgspec.Struct):
     receipt: Annotated[Receipt | None, Meta(description="Null if nothing had to change.")]
     changes: list[AppliedChange]
     sections: Annotated[list[SectionEffect], Meta(description="The meetings that were added, moved or removed.")]
-    warning: Annotated[str | None, Meta(description="Rooms that stay closed.")]
+    warning: Annotated[str | None, Meta(description="Rooms that stay closed, or meetings that an undo leaves.")]
 
 
 async def correct_term(call: Call, parameters: CorrectionPath, body: Correction) -> CorrectionResult:
@@ -131,17 +142,20 @@ async def correct_term(call: Call, parameters: CorrectionPath, body: Correction)
 
     Needs an operator, or `faculty:F` to only amend its requests. In a running term, the correction applies from today.
     """
-    only_amends = not (body.changes or body.closes or body.reopens)
+    only_amends = not (body.changes or body.closes or body.reopens or body.undoes)
     call.person.actor.role_for([each.faculty_id for each in body.amendments if only_amends])  # a 403 comes first
     api = call.api
     correction = _parse_correction(call.api, body)
     attempt = Attempt(
         id=validate_name("id", parameters.id),
         reason=validate_name("reason", body.reason),
-        # Only amendments and reopenings become invalid by taking effect.
-        may_be_retry=bool(body.amendments or body.reopens) and not body.dry_run,
+        # Only amendments, reopenings and undos become invalid by taking effect.
+        may_be_retry=bool(body.amendments or body.reopens or body.undoes) and not body.dry_run,
     )
-    plan = correct.plan_correction(api.history, call.person.actor, correction, attempt)
+    if body.undoes:
+        plan = _plan_undo(call, body, body.undoes, correction.term, attempt)
+    else:
+        plan = correct.plan_correction(api.history, call.person.actor, correction, attempt)
     command = plan.command
     digest = request_digest(body)
     if len(command.changes) > PLACEMENT_CHANGES_MAX:
@@ -154,7 +168,8 @@ async def correct_term(call: Call, parameters: CorrectionPath, body: Correction)
             "body", f"the servers cannot accept this correction ({decoded_message.as_res().reason})"
         )
     remaining_closures = describe_remaining_closures(api.history, correction, command, today()) if body.reopens else []
-    warning = "; ".join(remaining_closures) or None
+    notes = [note.text(get_translations("en")) for note in plan.notes] if body.undoes else []
+    warning = "; ".join((*remaining_closures, *notes)) or None
     if body.dry_run:
         result = await preview_command(api, command._replace(transaction_id=str(uuid4())))
         assert isinstance(result.answer, TermChangeResult), "a refusal is raised"
@@ -175,6 +190,24 @@ async def correct_term(call: Call, parameters: CorrectionPath, body: Correction)
         raise ApiError(409, f"this id was already used for another correction, event {seq}", code=CONFLICT)
     sections = effect_records(applied_effects(api.history, command, seq, today()))
     return CorrectionResult(to_api_receipt(reply.receipt), _applied_changes(reply.changes), sections, warning)
+
+
+def _plan_undo(call: Call, body: Correction, seq: int, term: str, attempt: Attempt) -> CommandPlan[CorrectPlacements]:
+    plain = Correction(term=body.term, reason=body.reason, undoes=seq, whole_term=body.whole_term, dry_run=body.dry_run)
+    if body != plain:
+        raise invalid_field_error("undoes", "cannot be combined with other changes or dates; send them separately")
+    history = call.api.history
+    role = call.person.actor.operator_role()
+    summary = history.event_summary(seq) if seq <= history.seq else None
+    if summary is None or summary.type != Corrected.__name__ or dict(summary.body)["term"] != term:
+        raise invalid_field_error("undoes", f"event {seq} is not a correction of term {term}; check the log")
+    try:
+        return plan_undo(history, call.person.actor, seq, attempt, None if body.whole_term else current_moment())
+    except UndoRefused as refusal:
+        problem = InvalidInput("undoes", "invalid_input.value", {"problem": str(refusal)}, REFUSED)
+        if not attempt.may_be_retry:
+            raise problem from None
+        return CommandPlan(attempt.empty_correction(term, role, history.seq), role, (), problem)
 
 
 def _applied_changes(changes: Iterable[Change | PlacementChange]) -> list[AppliedChange]:

@@ -365,7 +365,7 @@ def test_events_use_the_lowest_version_that_can_represent_them():
     campus.do(Correct("old", TERM, ANA, "flood", changes=(Change(1, "Algebra", "A-1", "A-2"),)))
     campus.undo()
     campus.close("A-1", TWO_WEEKS)
-    assert [fields_version(entry.version) for entry in campus.events("Reserved", "Corrected")] == [3, 5, 1, 1, 2]
+    assert [fields_version(entry.version) for entry in campus.events("Reserved", "Corrected")] == [3, 5, 1, 1, 5]
     assert [lifecycle.program for lifecycle in RequestQuery(campus.history).search(program="biol 3560")] == ["Biology"]
 
 

@@ -168,6 +168,6 @@ def build_routes(
         PageRoute(PATH, show_terms_page, Access.STAFF),
         PageRoute(f"{PATH}/actual", set_current_term, Access.OPERATORS, methods=["POST"]),
         *room_list_upload.build_routes(follower, config, pending_lists, show_terms_page),
-        PageRoute(f"{PATH}/cerrar", show_close_term_form, Access.STAFF),
+        PageRoute(f"{PATH}/cerrar", show_close_term_form, Access.OPERATORS),
         PageRoute(f"{PATH}/cerrar", close_term, Access.OPERATORS, methods=["POST"]),
     ]

@@ -50,6 +50,8 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
         fields = request.query_params
         if booking.reported_state != CONFIRMED:
             return RedirectResponse(f"{PATH}/{booking.number}", 303)
+        if principal_for_release(signed_in_user(request), booking) is None:
+            raise HTTPException(403)
         room_ids = room_ids_of(booking, today())
         selected_rooms = (
             selections.get(fields["elegidas"]) or () if "elegidas" in fields else fields.getlist("aula") or room_ids
@@ -119,7 +121,7 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
 
     path = PATH + "/{number:int}/liberar"
     return [
-        PageRoute(path, show_release_form, Access.STAFF),
+        PageRoute(path, show_release_form, Access.FACULTIES),
         PageRoute(path, release_rooms, Access.FACULTIES, methods=["POST"]),
         PageRoute(PATH + "/{number:int}/respuesta", answer_proposal, Access.FACULTIES, methods=["POST"]),
     ]

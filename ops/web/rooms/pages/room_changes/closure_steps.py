@@ -14,13 +14,17 @@ from starlette.responses import RedirectResponse, Response
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.messages import Res
 from ops.config.time_zone import current_moment, today
+from ops.services.bookings.correct import TermCorrection
 from ops.services.bookings.correction_effects import applied_effects
 from ops.services.bookings.corrections import sections_in_correction
 from ops.services.closures.closure_texts import closure_name, lifted_closure_in_words
 from ops.services.closures.lifting import is_reopening_outdated
 from ops.services.closures.step_texts import page_step_in_words
 from ops.services.closures.steps import CorrectionStep, StepPlan, dry_run_steps
+from ops.services.closures.undoing import plan_undo_across_terms
+from ops.services.plans import Actor
 from ops.text.refusals import translate_refusal
+from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.term_labels import term_label
 from ops.text.translations import Translations
 from ops.web.actions.commands import CLOSE, REOPEN, CommandSender, refusal_if_too_large
@@ -129,6 +133,16 @@ class ClosureStepPages:
             )
         key = self._pending.store(PendingSteps(origin, tried_plan, corrections))
         return RedirectResponse(f"{STEPS_PATH}/{key}", 303)
+
+    async def preview_undo(
+        self, origin: CorrectionOrigin, actor: Actor, reopening: TermCorrection, reason: str
+    ) -> Response | Res | None:
+        """Preview the reopening that undoes a closure, or return None if it concerns only the closure's own term."""
+        plan = plan_undo_across_terms(self._history, self._config, actor, reopening, reason, today())
+        if plan is None:
+            return None
+        subject = abbreviate_room_ids(reopening.reopens) or origin.subject
+        return await self.preview(CorrectionOrigin(REOPEN, subject, origin.url), plan)
 
     async def _dry_run(self, plan: StepPlan) -> StepPlan | Res:
         for step in plan.corrections:

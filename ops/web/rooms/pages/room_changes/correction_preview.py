@@ -26,6 +26,7 @@ from ops.services.bookings.missing_rooms import plan_room_search
 from ops.services.bookings.undo import plan_undo
 from ops.services.closures.closure_texts import closure_name, lifted_closure_in_words
 from ops.services.closures.lifting import is_reopening_outdated
+from ops.services.closures.undoing import reopening_that_undoes
 from ops.text.actors import actor_in_words
 from ops.text.corrections import (
     closures_in_words,
@@ -58,6 +59,7 @@ from ops.web.rooms.pages.room_changes.affected_sections import (
     outcome_sentences,
     with_chosen_rooms,
 )
+from ops.web.rooms.pages.room_changes.closure_steps import ClosureStepPages
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import signed_in_user
@@ -77,7 +79,9 @@ from projections.rooms.queries.release_undo import release_step_at
 from projections.rooms.queries.undo import MeetingsEnded, PartOfBooking, UndoRefused, is_made_by, meetings_ended_since
 
 
-def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandSender) -> Sequence[PageRoute]:
+def build_routes(
+    follower: LogFollower, previews: CorrectionPreviews, step_pages: ClosureStepPages, sender: CommandSender
+) -> Sequence[PageRoute]:
     """Return the routes of a correction's preview, and of the pages that lead straight to one."""
 
     def require_pending_correction(request: Request) -> PendingCorrection:
@@ -202,8 +206,13 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
         if now is not None and (kept := meetings_ended_since(follower.history, seq, now)):
             note = translate("preview.undo_keeps", days=meeting_days_in_words(kept, translate))
             origin = origin._replace(notes=(*origin.notes, note), whole_term_url=whole_term_url)
+        reopening = reopening_that_undoes(follower.history, seq, whole_term=now is None)
+        if reopening and (result := await step_pages.preview_undo(origin, person.actor, reopening, reason)):
+            if isinstance(result, Res):
+                return _render_refusal_page(request, origin, refusal_in_words(result, translate))
+            return result
         try:
-            command = plan_undo(follower.history, person.actor, seq, Attempt(reason=reason), now).command
+            plan = plan_undo(follower.history, person.actor, seq, Attempt(reason=reason), now)
         except MeetingsEnded:
             origin = origin._replace(whole_term_url=whole_term_url)
             return _render_refusal_page(request, origin, translate("preview.undo_ended"))
@@ -218,7 +227,8 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
                 event=event_in_words(later_event, follower.history, translate),
             )
             return _render_refusal_page(request, origin, problem, later_event.seq)
-        return await redirect_to_preview(request, origin, command)
+        origin = origin._replace(notes=(*origin.notes, *(note.text(translate) for note in plan.notes)))
+        return await redirect_to_preview(request, origin, plan.command)
 
     async def preview_room_search(request: Request) -> Response:
         booking = require_booking_from_url(request, follower)

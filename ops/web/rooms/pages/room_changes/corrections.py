@@ -86,11 +86,11 @@ def build_routes(
     map_builder: RoomMapBuilder,
     sender: CommandSender,
     previews: CorrectionPreviews,
+    step_pages: ClosureStepPages,
 ) -> Sequence[PageRoute]:
     """Return the routes of the correction form."""
     selections: Uploads[Sequence[str]] = Uploads()
     history = follower.history
-    step_pages = ClosureStepPages(config, follower, previews, sender)
 
     def plan_steps(request: Request, correction: TermCorrection, reason: str) -> StepPlan | None:
         """Return the steps of a closure or a reopening that concerns other terms. Raises InvalidInput."""
