@@ -215,7 +215,7 @@ def test_a_reopening_names_its_closure_and_can_be_undone(writer):
     writer.request("a")
     painting = writer.correct("painting", closes=["A-1"], move=True, until="2026-10-30")["receipt"]["seq"]
     asbestos = writer.correct("asbestos", closes=["A-1"], on="2026-10-12")["receipt"]["seq"]
-    refusal = writer.correct("unclear", reopens=["A-1"], status=409)
+    refusal = writer.correct("unclear", reopens=["A-1"], status=422)
     assert f"event {asbestos}" in str(refusal) and "all_closures" in str(refusal)
 
     fields = {"reopens": ["A-1"], "closures": [painting], "returns": True}
@@ -226,8 +226,8 @@ def test_a_reopening_names_its_closure_and_can_be_undone(writer):
 
     undo = writer.correct("undo", undoes=reopening["receipt"]["seq"])
     assert writer.correct("undo", undoes=reopening["receipt"]["seq"])["receipt"]["seq"] == undo["receipt"]["seq"]
-    writer.correct("undo twice", undoes=reopening["receipt"]["seq"], status=409)
-    writer.correct("still unclear", reopens=["A-1"], status=409)
+    writer.correct("undo twice", undoes=reopening["receipt"]["seq"], status=422)
+    writer.correct("still unclear", reopens=["A-1"], status=422)
     assert writer.correct("all", reopens=["A-1"], all_closures=True)["warning"] is None
 
 

@@ -125,7 +125,7 @@ def test_a_closure_in_two_years_is_stored_in_both_and_reopened_in_both(site):
     assert [step["semester"] for step in result["steps"]] == [YEAR, next_year, YEAR, next_year]
     assert book(site, "Talk", YEAR, "2027-08-29 14-15", "Ash") == "DENIED"
     assert book(site, "Talk", next_year, "2027-08-30 14-15", "Ash") == "DENIED"
-    site.run("room", "reopen", "Ash", "--reason", "not needed")
+    site.run("room", "reopen", "Ash", "--all", "--reason", "not needed")
     assert book(site, "Talk", YEAR, "2027-08-29 14-15", "Ash") == "ACCEPTED"
     assert book(site, "Talk", next_year, "2027-09-10 14-15", "Ash") == "ACCEPTED"
 
@@ -253,7 +253,7 @@ def test_reopen_acts_on_the_term_that_has_the_closure_and_names_one_that_remains
 
     for term in ("Block", "Fall"):
         site.run("room", "close", "Oak", "--term", term, "--from", "2026-11-16", "--reason", "new floor")
-    output = site.run(*reopen)
+    output = site.run(*reopen, "--closure", event_count(site))
     assert "Oak stays closed by term Block, November 16 to 20" in output
     assert "Oak open" not in output
     token = site.run("web", "token", "new", "sis", "--as", "operator:local").strip()

@@ -71,7 +71,7 @@ def test_reopening_names_the_closures_of_every_term_and_can_spare_one(site, brow
 def test_a_reopening_asks_which_closure_ends_and_leaves_a_move_by_hand(site, visit):
     close(site, "2026-11-09", "2026-11-30", "painting")
     close(site, "2026-11-16", "2026-11-17", "asbestos")
-    site.run("room", "move", "Elm", "--to", "Oak", "--on", "2026-11-23", "--reason", "piano")
+    site.run("room", "move", "Elm", "Oak", "--on", "2026-11-23", "--reason", "piano")
     page = visit(closure_form("reabrir", ["Ash"]), language="en")
 
     def press(name):
@@ -116,7 +116,9 @@ def test_the_forms_about_rooms_refuse_a_coordinator_before_they_are_filled_in(si
 
 def test_the_booking_form_says_that_a_room_is_closed(site, browse):
     close(site, "2026-11-09", "2026-11-20", "painting", "Oak")
-    page = browse("/pedir/aula?periodo=Fall&aula=Oak&fecha=2026-11-10&inicio=14:00&fin=15:00", language="en")
+    page = browse(
+        "/pedir/aula?periodo=Fall&aula=Oak&fecha=2026-11-10&facultad=1&desde=14:00&hasta=15:00", language="en"
+    )
     assert "Oak is closed at this time on" in page.text("main")
     assert "not free" not in page.text("main")
 

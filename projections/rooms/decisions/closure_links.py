@@ -19,9 +19,9 @@ def with_closure_links(state: WriteModel, catalog: Catalog, command: CorrectPlac
         return event
     if not command.concerns_closures:
         return event
-    closed_rooms = (*command.closes, *(closure.room for closure in command.closures if closure.closes))
+    closed_rooms = (*event.closed, *(closure.room for closure in event.closures if closure.closes))
     return event._replace(
-        vacates=_single_rooms(catalog, (*command.vacates, *closed_rooms)),
+        vacates=_single_rooms(catalog, (*command.vacates, *catalog.names(closed_rooms))),
         lifts=tuple(_stored_part(catalog, ClosurePart(*part)) for part in command.lifts),
         restores=tuple(_stored_part(catalog, ClosurePart(*part)) for part in command.restores),
         refills=_single_rooms(catalog, command.refills),

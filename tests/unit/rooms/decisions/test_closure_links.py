@@ -55,6 +55,6 @@ def test_the_audit_reports_links_below_format_level_7(campus):
 def test_the_primary_refuses_links_below_format_level_7(monkeypatch):
     monkeypatch.setattr(FallCampus, "format_level", SIXTH_LEVEL)
     campus = FallCampus(40)
-    campus.close("A-1", TWO_WEEKS)
+    campus.do(campus.command(closes=("A-1",)))
     lifts = (ClosurePart(campus.batches[-1].last_seq, ("A-1",)),)
     assert campus.do(campus.command(reopens=("A-1",), lifts=lifts)).code == BAD_FIELD

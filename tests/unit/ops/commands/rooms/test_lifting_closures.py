@@ -1,7 +1,6 @@
 """`room reopen` and `room undo` lift one closure, and leave the others and the moves by hand alone."""
 
 from datetime import date
-from pathlib import Path
 from unittest.mock import patch
 
 import pytest
@@ -10,7 +9,7 @@ from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.correct import TermCorrection, plan_correction
 from ops.services.days import DayRange
 from projections.rooms.audit.checker import check_rooms
-from projections.rooms.commands import ReasonCode
+from projections.rooms.commands import OpenTerm, ReasonCode
 from projections.rooms.directory.format_levels import SIXTH_LEVEL
 from projections.rooms.queries.availability import Availability
 from projections.rooms.queries.placements import PlacementQuery
@@ -20,7 +19,7 @@ from tests.unit.rooms.driver import Driver
 
 pytestmark = pytest.mark.slow
 
-ROOMS = "Room,Seats,Parts\nOak,40,\nElm,50,\nAsh,60,\nFir,70,\n"
+ROOMS = "Room,Seats\nOak,40\nElm,50\nAsh,60\nFir,70\n"
 SETUP = ("term", "open", TERM, "--rooms", "rooms.csv", "--yes"), ("term", "dates", TERM, "2040-10-01", "2040-11-30")
 MONDAYS = [date(2040, 10, day) for day in (1, 8, 15, 22)]
 REASON = "--reason", "test"
@@ -55,7 +54,7 @@ def reopen(*options, room="Oak"):
 
 
 def move_by_hand(day, room, to):
-    run("room", "move", room, "--to", to, "--on", f"2040-{day}", *REASON)
+    run("room", "move", room, to, "--on", f"2040-{day}", *REASON)
 
 
 def rooms_of_algebra(campus):
@@ -127,7 +126,7 @@ def test_a_section_that_two_closures_displaced_in_turn_returns_to_its_first_room
 
 
 def test_an_earlier_move_with_the_closures_reason_is_not_reversed(campus):
-    run("room", "move", "Oak", "--to", "Fir", "--on", "2040-10-15", "--reason", "repairs")
+    run("room", "move", "Oak", "Fir", "--on", "2040-10-15", "--reason", "repairs")
     reopen("--closure", close(campus, "10-01", "12-21", "repairs"))
     assert rooms_of_algebra(campus) == ["Oak", "Oak", "Fir", "Oak"]
 
@@ -178,8 +177,9 @@ def test_a_reopening_does_not_end_a_closure_that_was_recorded_after_it_was_plann
 
 
 def test_a_closure_of_a_joined_room_is_recorded_for_a_part_that_is_closed_already(campus):
-    Path("rooms.csv").write_text(f"{ROOMS}Hall,110,Oak+Fir\n")
-    run("term", "open", TERM, "--rooms", "rooms.csv", "--yes")
+    rooms = campus.history.terms[TERM].catalog.current_rooms
+    hall = rooms[0]._replace(id="Hall", seats=110, parts=("Oak", "Fir"))
+    campus.driver.do(OpenTerm("join", TERM, (*rooms, hall), "operator:ana"))
     painting = close(campus, "10-01", "10-26", "painting")
     close(campus, "10-08", "10-12", "asbestos", "Hall")
     reopen("--closure", painting)
