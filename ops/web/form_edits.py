@@ -4,7 +4,7 @@ A form carries the values that it showed in hidden fields (the macro `shown_fiel
 and the current values gives the user's changes, and the fields that someone else has changed too.
 """
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Final, NamedTuple
 
 from starlette.datastructures import FormData
@@ -49,3 +49,10 @@ def read_edit(form: FormData, submitted: Mapping[str, str], current: Mapping[str
     """Compare the `submitted` values with those that the form showed. Without a hidden field, that is the current."""
     shown = {name: str(form.get(_SHOWN_PREFIX + name, current[name])) for name in submitted}
     return compare_values(shown, submitted, current)
+
+
+def merge_checkboxes(form: FormData, name: str, current: Collection[str]) -> list[str]:
+    """Apply the boxes that the user checked and cleared to the current choice. The values must have no spaces."""
+    shown = set(str(form.get(_SHOWN_PREFIX + name, " ".join(current))).split())
+    submitted = set(map(str, form.getlist(name)))
+    return sorted((set(current) | (submitted - shown)) - (shown - submitted))

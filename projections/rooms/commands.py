@@ -46,6 +46,9 @@ RULE_VIOLATION: Final = "RULE_VIOLATION"
 NO_TIME_ZONE: Final = "NO_TIME_ZONE"
 """The command would give a term dates, and nobody has chosen the cluster's time zone."""
 
+VALUES_CHANGED: Final = "VALUES_CHANGED"
+"""The values that the command would replace are not those that it expects (`decisions.expected_values`)."""
+
 BUSY: Final = "BUSY"
 """A limit has been reached temporarily. Retry later."""
 
@@ -454,6 +457,7 @@ class SetTermDates(NamedTuple):
     drops: tuple[str, ...] = ()
     attribution: Attribution | None = None
     zone: str | None = None
+    expected: str = ""
 
 
 class SetTermRules(NamedTuple):
@@ -474,6 +478,7 @@ class SetTermRules(NamedTuple):
     published: bool | None = None
     longest_hours: int | None = None
     days_ahead: int | None = None
+    expected: str = ""
 
 
 class RaiseAlert(NamedTuple):

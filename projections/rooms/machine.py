@@ -37,6 +37,7 @@ from projections.rooms.decisions import (
 from projections.rooms.decisions.attributed_commands import decide_attributed
 from projections.rooms.decisions.callers import identify_caller
 from projections.rooms.decisions.directory_changes import decide_directory_change
+from projections.rooms.decisions.expected_values import refuse_unexpected_values
 from projections.rooms.decisions.reserve import DecisionSettings
 from projections.rooms.decisions.results import expiry_event
 from projections.rooms.decisions.rule_enforcement import decide_under_rules, find_term_with_rules
@@ -169,6 +170,8 @@ class RoomsMachine:
 
     def _decide(self, command: Any, now_us: int) -> Decision:
         decision = self._dispatch(command, now_us)
+        if type(command) in (SetTermDates, SetTermRules, ChangeDirectory):
+            decision = refuse_unexpected_values(self.inventory, command, decision)
         return refuse_dates_without_zone(command, decision) if self.settings.is_zone_unknown else decision
 
     def _dispatch(self, command: Any, now_us: int) -> Decision:

@@ -66,7 +66,7 @@ def status_on(machines, machine, page, path):
 
 def warnings_on(machines, machine):
     causes = json.loads(machines.run(machine, "aulario status --wait -o json"))["diagnosis"]["causes"]
-    return {cause["code"]: cause["message"] for cause in causes if cause["code"] != "no_time_zone"}
+    return {cause["code"]: cause["message"] for cause in causes}
 
 
 @pytest.mark.timeout(400)

@@ -44,7 +44,7 @@ def test_a_pair_refuses_requests_until_a_lost_disk_is_refilled(tmp_path, lost_ro
         refused = request(directory, "Biología")
         assert refused.returncode == 3
         assert "min_copies is 2" in refused.stdout + refused.stderr
-        wait_for(lambda: causes(directory).keys() - {"no_time_zone"} == {"process_down", "too_few_copies"}, "causes")
+        wait_for(lambda: causes(directory).keys() == {"process_down", "too_few_copies"}, "causes")
         assert "min_copies" in aulario("switchover", "--dir", directory).stderr
         least_s = time.monotonic() - noticed_s
         assert (

@@ -200,6 +200,7 @@ placements = built(
     since_minute=minutes,
 )
 breaks = few(st.tuples(dates, dates, names))
+digests = st.sampled_from(["", "0123456789abcdef"])
 term_dates = st.builds(
     DatesRequest,
     names,
@@ -210,11 +211,13 @@ term_dates = st.builds(
     few(dates),
     attributions,
     st.sampled_from([None, "UTC", "Asia/Tokyo"]),
+    digests,
 )
 rules = st.builds(
     RulesRequest,
     names,
     names,
+    expected=digests,
     open_to=nothing | st.sampled_from(term_rules.OPEN_TO),
     hours=nothing | hours,
     lock_past=nothing | flags,
@@ -269,7 +272,7 @@ GENERATORS = {
     DatesRequest: term_dates,
     RulesRequest: rules,
     PositionRequest: st.builds(PositionRequest, names, attributions),
-    DirectoryRequest: st.builds(DirectoryRequest, names, st.sampled_from(DIRECTORY_CHANGES), attributions),
+    DirectoryRequest: st.builds(DirectoryRequest, names, st.sampled_from(DIRECTORY_CHANGES), attributions, digests),
 }
 requests = st.one_of(*GENERATORS.values())
 proposals = st.builds(Proposal, names, rooms, rooms, rooms, numbers, resolved_values, repeated_days)

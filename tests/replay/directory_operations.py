@@ -1,5 +1,6 @@
 """Draw random changes of the directory, and random senders for any command. The primary may refuse either."""
 
+from projections.rooms.decisions.expected_values import roles_digest
 from projections.rooms.directory import events
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.grants import FEED, LINK, PERSON, TOKEN, VISITOR_ROLE, Grant, grant_id_of
@@ -170,7 +171,9 @@ class DirectoryOperations(RandomCommands):
 
     def assign_roles(self):
         blocked = [account for account in ACCOUNTS if self._history.directory.person(account).is_blocked]
-        return self._command(events.RolesAssigned(self._choice(blocked or ACCOUNTS), self._some(ROLES, 0, 3)))
+        account = self._choice(blocked or ACCOUNTS)
+        command = self._command(events.RolesAssigned(account, self._some(ROLES, 0, 3)))
+        return command._replace(expected=roles_digest(self._history.directory.person(account)))
 
     def remove_person(self):
         # Prefer those who have several grants, because the order in which these end is part of the state.

@@ -9,6 +9,7 @@ from uuid import UUID
 
 from projections.rooms import commands
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, PlacementChange, Reserve, RoomPeriod
+from projections.rooms.decisions.expected_values import dates_digest, rules_digest
 from projections.rooms.domain.catalog import OwningFaculty, Room
 from projections.rooms.domain.meeting_times import is_weekly, spans_of
 from projections.rooms.domain.origin import Origin
@@ -59,9 +60,13 @@ class RuledOperations(RandomCommands):
         last = FIRST_MONDAY + timedelta(weeks=WEEKS, days=self._random.randrange(4))
         pauses = tuple((day, day, self._text("Holiday")) for day in self._some([self._day()], 0, 1))
         zone = (None, "UTC", "America/Bogota")[last.day % 3]
-        return self._operator_command(
+        command = self._operator_command(
             commands.SetTermDates, term, first=str(FIRST_MONDAY), last=str(last), pauses=pauses, zone=zone
         )
+        if pauses:
+            return command
+        expected = dates_digest(self._campus.calendar(term), self._history.directory.time_zone, command)
+        return command._replace(expected=expected)
 
     def relist_ruled_term(self):
         """Rename or remove a room, which the rules may name."""
@@ -93,7 +98,10 @@ class RuledOperations(RandomCommands):
             "days_ahead": self._choice([0, 40, 60]),
         }
         chosen = {name: values[name] for name in self._some(values, 1, len(values))}
-        return self._operator_command(commands.SetTermRules, term, **chosen)
+        command = self._operator_command(commands.SetTermRules, term, **chosen)
+        if len(chosen) % 2:
+            return command
+        return command._replace(expected=rules_digest(self._history.rules(term), command))
 
     def open_to_everyone(self):
         term = self._pick(term for term in self._terms() if not self._is_open_to_everyone(term))

@@ -29,7 +29,7 @@ def edit(site):
 
 def settings_causes(site):
     [status] = site.rows("status")
-    return {cause["code"]: cause for cause in status["diagnosis"]["causes"] if cause["code"] != "no_time_zone"}
+    return {cause["code"]: cause for cause in status["diagnosis"]["causes"]}
 
 
 def is_operator(site):

@@ -97,7 +97,7 @@ def to_tagged_tuple(message: Any) -> tuple[Any, ...]:
         return (tag, *message._replace(reason=plain_reason))
     if type(message) is DirectoryRequest:
         change = message.change
-        return (tag, message.transaction_id, (type(change).__name__, change), message.attribution)
+        return (tag, message.transaction_id, (type(change).__name__, change), message.attribution, message.expected)
     return (tag, *message)
 
 

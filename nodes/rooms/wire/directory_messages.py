@@ -316,4 +316,5 @@ DIR: Final = declare_message(
     Field("transaction_id", "transaction_id", NONEMPTY),
     Field("cambio", "change", FieldType(_read_change, lambda change: write(_SCHEMA_BY_TYPE[type(change)], change))),
     Field("autor", "attribution", ATTRIBUTION, None),
+    Field("esperado", "expected", NAME, ""),
 )

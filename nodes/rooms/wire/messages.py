@@ -242,6 +242,7 @@ class DatesRequest(NamedTuple):
     drops: tuple[str, ...] = ()
     attribution: Attribution | None = None
     zone: str | None = None
+    expected: str = ""
 
 
 class RulesRequest(NamedTuple):
@@ -261,6 +262,7 @@ class RulesRequest(NamedTuple):
     published: bool | None = None
     longest_hours: int | None = None
     days_ahead: int | None = None
+    expected: str = ""
 
 
 class TermChangeReply(NamedTuple):
@@ -282,6 +284,7 @@ class DirectoryRequest(NamedTuple):
     transaction_id: str
     change: DirectoryChange
     attribution: Attribution | None = None
+    expected: str = ""
 
 
 class PositionRequest(NamedTuple):

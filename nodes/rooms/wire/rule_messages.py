@@ -45,4 +45,5 @@ REG: Final = declare_message(
     Field("publicado", "published", BOOL, None),
     Field("horas_max", "longest_hours", integer_type(0, LONGEST_HOURS[-1]), None),
     Field("dias_max", "days_ahead", integer_type(0, DAYS_AHEAD[-1]), None),
+    Field("esperado", "expected", NAME, ""),
 )

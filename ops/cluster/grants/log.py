@@ -128,13 +128,15 @@ class GrantLog:
         """Bind an account. The primary rejects one that is blocked or bound to another subject."""
         return self.send_change(events.SubjectBound(account, subject_hash))
 
-    def send_change(self, change: events.DirectoryChange, by: Attribution | None = None) -> bool:
+    def send_change(self, change: events.DirectoryChange, by: Attribution | None = None, expected: str = "") -> bool:
         config = self._config
         key = principals.web(self._machine_name)
         if config.security == CURVE and not has_secret(config.keys, key):
             key = OPERATOR
         try:
-            answer = Sender(config, SenderIdentity()).send(DirectoryRequest(str(uuid4()), change, by or self.user), key)
+            answer = Sender(config, SenderIdentity()).send(
+                DirectoryRequest(str(uuid4()), change, by or self.user, expected), key
+            )
         except KeysError:
             return False
         assert isinstance(answer, Res), "only a request about a term gets another reply"

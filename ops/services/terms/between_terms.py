@@ -1,15 +1,16 @@
 """The rules and the status that all years share, and the years that the gaps between terms need."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import date, timedelta
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from nodes.config.cluster import ClusterConfig
+from nodes.rooms.wire.messages import RulesRequest
 from ops.errors import REFUSED
 from ops.services.errors import InvalidInput
 from ops.services.plans import Actor, CommandPlan
-from ops.services.terms.term_rules import plan_rules, propose_rules, rules_for_year
+from ops.services.terms.term_rules import plan_rules_edit, propose_rules, rules_for_year
 from ops.services.terms.years import OpeningRequest, Year, latest_year_rules, plan_year_opening, years_for
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.term_rules import FACULTY_ROLE, OPERATORS, TermRules, matches_any_name
@@ -18,6 +19,8 @@ from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.years import gaps_between_terms, open_years
 
 STATUSES: Final = ("published", "faculties", "everyone")
+_ACCESS_RULES: Final = frozenset({"open_to", "published", "request_rooms"})
+"""The rules that `rules_for_year` derives from each other, and that a year must therefore get together."""
 
 
 class YearSteps(NamedTuple):
@@ -58,9 +61,13 @@ def _is_covered(gap: Gap, parts: Sequence[Gap]) -> bool:
 
 
 def plan_between_terms_rules(
-    history: RequestHistory, config: ClusterConfig, actor: Actor, rules: TermRules, today: date
+    history: RequestHistory, config: ClusterConfig, actor: Actor, changes: Mapping[str, Any], today: date
 ) -> list[YearSteps]:
-    """Save the rules to every year that has not ended, and open those that the gaps need. Raises InvalidInput."""
+    """Change the rules of every year that has not ended, and open those that the gaps need. Raises InvalidInput.
+
+    `changes` has fields of TermRules. An open year keeps its other rules.
+    """
+    rules = between_terms_rules(history)._replace(**changes)
     years = [Year(calendar) for calendar in open_years(history).values() if today <= calendar.last]
     if rules.is_open_to(FACULTY_ROLE):
         years += _missing_years(history, config, today)
@@ -71,11 +78,23 @@ def plan_between_terms_rules(
     steps = []
     for year in years:
         if year.is_open:
-            year_rules = rules_for_year(rules, history.terms[year.name].catalog)
-            steps.append(YearSteps(year.name, [plan_rules(actor, year.name, year_rules._asdict())]))
+            steps.append(YearSteps(year.name, [_plan_year_rules(history, actor, year.name, rules, changes.keys())]))
         else:
             steps.append(YearSteps(year.name, plan_year_opening(history, config, actor, year, rules)))
     return steps
+
+
+def _plan_year_rules(
+    history: RequestHistory, actor: Actor, year: str, rules: TermRules, changed_names: Collection[str]
+) -> CommandPlan[RulesRequest]:
+    values = rules_for_year(rules, history.terms[year].catalog)._asdict()
+    old_rules = history.rules(year)
+    if old_rules is not None:
+        names = set(changed_names)
+        if names & _ACCESS_RULES:
+            names |= _ACCESS_RULES
+        values = {name: value for name, value in values.items() if name in names}
+    return plan_rules_edit(actor, year, old_rules, values)
 
 
 def find_unknown_names(history: RequestHistory, rules: TermRules, today: date) -> Iterator[InvalidInput]:

@@ -9,6 +9,8 @@ from uuid import uuid4
 from nodes.rooms.wire.messages import RulesRequest
 from ops.services.errors import InvalidInput
 from ops.services.plans import Actor, CommandPlan
+from projections.rooms.commands import SetTermRules
+from projections.rooms.decisions.expected_values import rules_digest
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, Hours, format_time_of_day, weekdays_by_time
 from projections.rooms.domain.term_rules import EVERYONE, FACULTIES, OPERATORS, TermRules, matches_any_name
@@ -39,9 +41,8 @@ def status_of(rules: TermRules | None) -> str:
     return next(name for name, meaning in STATUSES.items() if meaning == (rules.open_to, rules.is_published))
 
 
-def with_status(rules: TermRules, status: str) -> TermRules:
-    open_to, is_published = STATUSES[status]
-    return rules._replace(open_to=open_to, published=is_published)
+def open_to_of(status: str) -> str:
+    return STATUSES[status][0]
 
 
 def plan_rules(
@@ -53,6 +54,15 @@ def plan_rules(
         open_to, is_published = STATUSES[status]
         request = request._replace(open_to=open_to, published=is_published)
     return CommandPlan(request, actor.operator_role())
+
+
+def plan_rules_edit(
+    actor: Actor, term: str, old_rules: TermRules | None, changes: Mapping[str, Any], status: str | None = None
+) -> CommandPlan[RulesRequest]:
+    """Like `plan_rules`, but the primary refuses the change if a rule that it sets differs from `old_rules` by then."""
+    plan = plan_rules(actor, term, changes, status)
+    expected = rules_digest(old_rules, SetTermRules(actor="", **plan.command._asdict()))
+    return CommandPlan(plan.command._replace(expected=expected), plan.role)
 
 
 def find_rule_errors(request: RulesRequest, catalog: Catalog) -> Iterator[InvalidInput]:
@@ -75,7 +85,7 @@ def plan_draft(
         return None
     # An unused term for operators is hidden by default.
     rules = copied_rules(history, source, catalog)._replace(open_to=OPERATORS, published=None)
-    return plan_rules(actor, term, rules._asdict())
+    return plan_rules_edit(actor, term, None, rules._asdict())
 
 
 def copied_rules(history: RequestHistory, source: str, catalog: Catalog) -> TermRules:

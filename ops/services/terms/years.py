@@ -20,7 +20,7 @@ from ops.services.terms.renames import with_present_names
 from ops.services.terms.room_changes import apply_room_changes, find_changes_since
 from ops.services.terms.room_names import NameConflict, RoomNames, RoomsOfTerm, rooms_by_name
 from ops.services.terms.term_dates import find_term_calendar
-from ops.services.terms.term_rules import copied_rules, plan_rules, rules_for_year
+from ops.services.terms.term_rules import copied_rules, plan_rules_edit, rules_for_year
 from ops.services.terms.time_zone import require_known_zone
 from projections.rooms.domain.catalog import Catalog, CatalogInvalid, Room
 from projections.rooms.domain.term_calendar import TermCalendar
@@ -140,7 +140,7 @@ def plan_year_opening(
     opening = plan_room_lists(history, actor, [TermRoomList(year.name, catalog)], may_release=True)
     return [
         CommandPlan(opening.command, opening.role),
-        plan_rules(actor, year.name, rules._asdict()),
+        plan_rules_edit(actor, year.name, history.rules(year.name), rules._asdict()),
         plan_dates(actor, year.name, dates),
     ]
 

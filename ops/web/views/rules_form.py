@@ -9,6 +9,7 @@ from es.name_validation import clean_text
 from ops.lists.tables.cells import split_labels
 from ops.services.terms.term_rules import format_opening_hours, parse_opening_hours
 from ops.text.translations import Translations
+from ops.web.form_edits import FormEdit, read_edit
 from projections.rooms.domain.term_rules import (
     ANSWER_DAYS,
     DAYS_AHEAD,
@@ -26,16 +27,21 @@ FIELD_GROUPS: Final = {"numbers": _NUMBERS | _LIMITS, "optional": _LIMITS, "room
 """The values that the template rule_fields.html needs."""
 
 
-def read_rule_values(form: FormData) -> dict[str, str]:
-    return {name: clean_text(str(form.get(name, ""))) for name in (*TermRules._fields, "status", "shown_status")}
+def read_rules_edit(form: FormData, current: Mapping[str, str]) -> FormEdit:
+    return read_edit(form, {name: clean_text(str(form.get(name, ""))) for name in current}, current)
 
 
-def format_rule_values(rules: TermRules, translate: Translations) -> dict[str, str]:
+def find_rule_conflicts(edit: FormEdit, translate: Translations) -> dict[str, str]:
+    return edit.conflict_errors(translate, translate.table("term_rules.statuses"))
+
+
+def format_rule_values(rules: TermRules, status: str, translate: Translations) -> dict[str, str]:
     values = {name: str(getattr(rules, name)) for name in _NUMBERS}
     values |= {name: ", ".join(getattr(rules, name)) for name in _ROOM_LISTS}
     values |= {name: str(getattr(rules, name) or "") for name in _LIMITS}
     values["hours"] = format_opening_hours(rules.hours, translate.table("short_days"))
     values["lock_past"] = "1" if rules.lock_past else ""
+    values["status"] = status
     return values
 
 

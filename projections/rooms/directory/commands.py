@@ -26,3 +26,4 @@ class ChangeDirectory(NamedTuple):
     change: DirectoryChange
     actor: str
     attribution: Attribution | None = None
+    expected: str = ""

@@ -15,6 +15,7 @@ from ops.services.plans import Actor, Note
 from ops.services.server_requests import exit_status_of
 from ops.services.terms.years import plan_year_opening
 from ops.text.formatting import printable_text
+from projections.rooms.queries.years import open_years
 
 
 def open_year_or_refuse(cluster: ClusterOptions, sender: Sender, refusal: DatesOutsideTerms, *, agreed: bool) -> None:
@@ -22,11 +23,16 @@ def open_year_or_refuse(cluster: ClusterOptions, sender: Sender, refusal: DatesO
     if refusal.year is None or sender.caller.operator is None:
         raise refusal
     days = {"first": refusal.year.calendar.first, "last": refusal.year.calendar.last}
-    plans = plan_year_opening(local_log(cluster).current(), sender.config, Actor.with_key(OPERATOR), refusal.year)
+    actor = Actor.with_key(OPERATOR)
+    plan_year_opening(local_log(cluster).current(), sender.config, actor, refusal.year)  # refuse before asking
     question = Note("booking_terms.question", days).text()
     if not agreed and not (sys.stdin.isatty() and ask_yes_no(question)):
         raise DatesOutsideTerms(refusal, Note("booking_terms.use_flag", days))
-    for plan in plans:
+    # A colleague may have opened the year, or changed the rooms or rules, while the question was open.
+    history = local_log(cluster).current()
+    if refusal.year.name in open_years(history):
+        return
+    for plan in plan_year_opening(history, sender.config, actor, refusal.year):
         answer = sender.send(plan.command, plan.role)
         if isinstance(answer, Res):
             cause = printable_text(answer.reason or answer.code or answer.status)

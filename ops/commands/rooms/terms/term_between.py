@@ -67,6 +67,6 @@ def _save_rules(cluster: ClusterOptions, principal: Principal, changes: dict[str
     rules = between_terms_rules(history)._replace(**changes)
     for error in find_unknown_names(history, rules, today()):
         raise error
-    steps = plan_between_terms_rules(history, config, Actor.with_key(principal), rules, today())
+    steps = plan_between_terms_rules(history, config, Actor.with_key(principal), changes, today())
     receipt = send_year_steps(config, steps)
     return local_log(cluster).after(receipt) or history

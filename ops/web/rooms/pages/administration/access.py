@@ -30,13 +30,17 @@ from ops.web.actions.page_action import PageAction
 from ops.web.actions.revocations import revoke_grants
 from ops.web.api import tokens
 from ops.web.authentication import SignedInUser, UserSessions
+from ops.web.form_edits import merge_checkboxes, read_edit
 from ops.web.forms import read_form
 from ops.web.new_secrets import NewSecrets
 from ops.web.rooms.pages.administration.people_list import assigned_roles, bears_person_name, search_people
 from ops.web.rooms.pages.administration.person import (
     NO_ROLE,
+    REMOVED,
     assign_role,
     clear_binding,
+    coordinated_faculties,
+    form_role,
     person_page_values,
     remove_person,
 )
@@ -166,12 +170,22 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Pag
         return {}
 
     def change_role(request: Request, form: FormData) -> Response:
-        account = _require_account(form["asigna"])
-        role = _require_role(form, NO_ROLE)
-        faculty_ids = list(map(str, form.getlist("facultad")))
-        if errors := find_faculty_errors(request, role, faculty_ids):
-            return render_person_page(request, account, 400, errors=errors, role=role, coordinated=faculty_ids)
-        return assign_role(request, account, role, faculty_ids, config.faculty_names())
+        person = history.directory.person(_require_account(form["asigna"]))
+        translate = translations_for(request)
+        edit = read_edit(form, {"rol": _require_role(form, NO_ROLE)}, {"rol": form_role(person)})
+        role = edit.values["rol"]
+        faculty_ids = merge_checkboxes(form, "facultad", coordinated_faculties(person))
+        # Saving a role unblocks a person, so a form from before the removal must not be saved.
+        if person.is_blocked and (edit.conflicts or role == REMOVED):
+            return render_person_page(request, person.account, 400, errors={"rol": translate("refused.NOT_CHANGED")})
+        errors = edit.conflict_errors(
+            translate, {**translate.table("access.roles"), NO_ROLE: translate("access.no_role")}
+        )
+        if edit.changes or faculty_ids != coordinated_faculties(person):
+            errors |= find_faculty_errors(request, role, faculty_ids)
+        if errors:
+            return render_person_page(request, person.account, 400, errors=errors, role=role, coordinated=faculty_ids)
+        return assign_role(request, person, role, faculty_ids, config.faculty_names())
 
     def add_account(request: Request, form: FormData) -> Response:
         name = clean_text(str(form.get("nombre", "")))
@@ -186,7 +200,7 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Pag
             errors["nombre"] = translate("access.was_removed" if logged.is_blocked else "access.has_role", name=name)
         if errors:
             return render_access_page(request, 400, errors=errors, name=name, role=role, faculty=faculty)
-        return assign_role(request, logged.account, role, [faculty], config.faculty_names())
+        return assign_role(request, logged, role, [faculty], config.faculty_names())
 
     def create_link(request: Request, form: FormData) -> Response:
         person = signed_in_user(request)

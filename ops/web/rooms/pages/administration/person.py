@@ -12,7 +12,7 @@ from nodes.rooms import principals
 from ops.cluster.grants.model import AccessGrant, NoPrimary
 from ops.services.people import plan_removal, plan_roles, plan_unbinding
 from ops.services.plans import CommandPlan
-from ops.text.roles import COORDINATOR, OPERATOR, READER, REQUESTER, ROLE_OF_KIND
+from ops.text.roles import OPERATOR, READER, REQUESTER, ROLE_OF_KIND
 from ops.web.actions.account_names import find_other_spellings, is_same_person
 from ops.web.actions.page_action import PageAction
 from ops.web.actions.revocations import revoke_grants
@@ -22,14 +22,17 @@ from ops.web.sessions import LOCAL_ONLY, signed_in_user
 from ops.web.views.links import url_with_query
 from ops.web.views.own_bookings import state_key, summarize_request
 from ops.web.views.paging import select_page
+from projections.rooms.decisions.expected_values import roles_digest
 from projections.rooms.directory.events import DirectoryChange
 from projections.rooms.directory.grants import LINK
+from projections.rooms.directory.people import Person
 from projections.rooms.domain.accounts import account_of
 from projections.rooms.domain.term_rules import owner_of
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.people import known_people
 
 NO_ROLE: Final = "ninguno"
+REMOVED: Final = "retirado"
 _BOOKINGS_PER_PAGE: Final = 20
 _PRINCIPAL_OF_ROLE: Final = {OPERATOR: "operator:local", READER: "auditor:local", REQUESTER: "requester"}
 
@@ -38,8 +41,6 @@ def person_page_values(request: Request, history: RequestHistory, name: str) -> 
     grants = get_site_context(request).sessions.grants.list_valid_grants()
     own = _own_grants(grants, name)
     logged = history.directory.person(name)
-    kinds = {role.partition(":")[0] for role in logged.roles}
-    main_kind = next((kind for kind in ("operator", "faculty", "auditor", "requester") if kind in kinds), "")
     owned = history.bookings_of_owner(owner_of(name))
     taught = history.bookings_of_instructor(logged.account)
     bookings = {booking.number: booking for booking in (*owned, *taught)}
@@ -48,8 +49,9 @@ def person_page_values(request: Request, history: RequestHistory, name: str) -> 
     return {
         "whose": name,
         "logged": logged,
-        "role": ROLE_OF_KIND.get(main_kind, NO_ROLE),
-        "coordinated": [role.removeprefix("faculty:") for role in logged.roles if role.startswith("faculty:")],
+        "role": form_role(logged),
+        "coordinated": coordinated_faculties(logged),
+        "shown": {"rol": form_role(logged), "facultad": " ".join(coordinated_faculties(logged))},
         "own": own,
         "created": [grant for grant in grants if is_same_person(grant.creator, name) and grant not in own],
         "has_acted": any(is_same_person(known, name) for known in known_people(history)),
@@ -59,17 +61,40 @@ def person_page_values(request: Request, history: RequestHistory, name: str) -> 
     }
 
 
+def form_role(person: Person) -> str:
+    """Return the one role that the form shows. A command can give a person several."""
+    if person.is_blocked:
+        return REMOVED
+    kinds = {role.partition(":")[0] for role in person.roles}
+    main_kind = next((kind for kind in ("operator", "faculty", "auditor", "requester") if kind in kinds), "")
+    return ROLE_OF_KIND.get(main_kind, NO_ROLE)
+
+
+def coordinated_faculties(person: Person) -> list[str]:
+    return sorted(role.removeprefix("faculty:") for role in person.roles if role.startswith("faculty:"))
+
+
 def assign_role(
-    request: Request, account: str, role: str, faculty_ids: Collection[str], faculties: Mapping[int, str]
+    request: Request, person: Person, role: str, faculty_ids: Collection[str], faculties: Mapping[int, str]
 ) -> Response:
-    """Assign a role from a form whose faculties have been checked."""
-    if role == COORDINATOR:
-        roles = [principals.faculty(int(faculty_id)) for faculty_id in faculty_ids]
-    else:
-        roles = [] if role == NO_ROLE else [principals.principal(_PRINCIPAL_OF_ROLE[role])]
-    if not _send(request, "assigned roles", plan_roles(signed_in_user(request).actor, account, roles, faculties)):
+    """Assign a role from a form whose faculties have been checked. Raises ChangeRejected if `person` is outdated."""
+    roles = [principals.faculty(int(faculty_id)) for faculty_id in faculty_ids if faculty_id]
+    if role == form_role(person):
+        roles += _roles_without_checkbox(person)
+    elif role in _PRINCIPAL_OF_ROLE:
+        roles.append(principals.principal(_PRINCIPAL_OF_ROLE[role]))
+    plan = plan_roles(signed_in_user(request).actor, person.account, roles, faculties)
+    if not _send(request, "assigned roles", plan, roles_digest(person)):
         raise NoPrimary
-    return _redirect_to_person(request, account)
+    return _redirect_to_person(request, person.account)
+
+
+def _roles_without_checkbox(person: Person) -> list[principals.Principal]:
+    """Return a person's roles other than those of a coordinator."""
+    coordinator_roles = set()
+    for faculty_id in map(int, coordinated_faculties(person)):
+        coordinator_roles |= {principals.faculty(faculty_id), principals.program(faculty_id)}
+    return [role for role in map(principals.principal, person.roles) if role not in coordinator_roles]
 
 
 def clear_binding(request: Request, history: RequestHistory, account: str) -> Response:
@@ -101,10 +126,10 @@ def _own_grants(grants: Sequence[AccessGrant], name: str) -> list[AccessGrant]:
     return [grant for grant in grants if is_same_person(grant.name, name) and bears_person_name(grant)]
 
 
-def _send(request: Request, description: str, plan: CommandPlan[DirectoryChange]) -> bool:
+def _send(request: Request, description: str, plan: CommandPlan[DirectoryChange], expected: str = "") -> bool:
     action = PageAction(request, description, **plan.command._asdict())
     action.record()
-    return get_site_context(request).sessions.grants.log.send_change(plan.command, action.person.attribution)
+    return get_site_context(request).sessions.grants.log.send_change(plan.command, action.person.attribution, expected)
 
 
 def _redirect_to_person(request: Request, name: str, suffix: str = "") -> Response:

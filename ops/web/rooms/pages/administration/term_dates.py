@@ -44,6 +44,7 @@ from ops.web.views.links import BETWEEN_TERMS_PATH, BOOKING_PATH, url_with_query
 from ops.web.views.localization import blocking_request, is_outage, refusal_in_words
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.commands import ACCEPTED, Result
+from projections.rooms.decisions.expected_values import dates_digest, zone_digest
 from projections.rooms.decisions.term_dates import changed_calendar
 from projections.rooms.domain.term_calendar import Break, InvalidCalendar, InvalidDates, TermCalendar
 from projections.rooms.events import TermDated
@@ -150,9 +151,10 @@ def build_routes(
         if "edita" in form:
             return await show_dates_form(request, form_values=form)
         translate = translations_for(request)
-        edit = _read_dates_edit(form, map_builder.calendar(term))
+        old_calendar, old_zone = map_builder.calendar(term), follower.history.directory.time_zone
+        edit = _read_dates_edit(form, old_calendar)
         if "zona" in form and ("solo_zona" in form or "desde" not in form):
-            return await save_zone(request, term, form, edit)
+            return await save_zone(request, term, form, edit, old_zone)
         if edit.conflicts:
             return await show_dates_form(request, translate("refused.NOT_CHANGED"), form)
         change = _date_change_from_form(form, edit)
@@ -176,7 +178,9 @@ def build_routes(
             return await show_dates_form(request, error.text(translate), form)
         if "revisar" in form and calendar != map_builder.calendar(term) and has_bookings(follower.history, term):
             return await preview_change(request, plan, calendar, form)
-        answer = await action.send(sender, plan.command, plan.role)
+        # Until a term is open, its dates are those of the configuration, which the primary's state lacks.
+        expected = dates_digest(None if is_new_term else old_calendar, old_zone, dates_command(plan.command))
+        answer = await action.send(sender, plan.command._replace(expected=expected), plan.role)
         if answer is None:
             return await show_dates_form(request, translate("terms.unknown"), form)
         if isinstance(answer, Res):
@@ -199,7 +203,7 @@ def build_routes(
             return False
         return await send_year_steps(request, sender, "opened a year", steps) is None
 
-    async def save_zone(request: Request, term: str, form: FormData, edit: FormEdit) -> Response:
+    async def save_zone(request: Request, term: str, form: FormData, edit: FormEdit, old_zone: str | None) -> Response:
         """Save only the time zone."""
         translate = translations_for(request)
         if "zona" in edit.conflicts:
@@ -209,7 +213,9 @@ def build_routes(
         except InvalidInput as error:
             return await show_dates_form(request, form_values=form, errors={"zona": error.text(translate)})
         action = PageAction(request, "chose the time zone", zone=plan.command.zone)
-        answer = await action.send(sender, DirectoryRequest(str(uuid4()), plan.command), plan.role)
+        answer = await action.send(
+            sender, DirectoryRequest(str(uuid4()), plan.command, expected=zone_digest(old_zone)), plan.role
+        )
         if answer is None or (isinstance(answer, Res) and answer.status != ACCEPTED):
             problem = translate("terms.unknown") if answer is None else refusal_in_words(answer, translate)
             return await show_dates_form(request, form_values=form, errors={"zona": problem})

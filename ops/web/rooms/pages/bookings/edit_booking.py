@@ -21,6 +21,7 @@ from ops.text.refusals import held_room_in_words
 from ops.text.translations import Translations
 from ops.web.actions.commands import may_amend_request, parse_displayed_seq
 from ops.web.actions.unconfirmed_corrections import AMEND, CorrectionOrigin, CorrectionPreviews
+from ops.web.form_edits import FormEdit, compare_values
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.bookings.instructors import ACCOUNTS, parse_accounts_field
@@ -73,7 +74,8 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Pa
         current = _form_values(editor.booking, translate)
         shown_seq = max(parse_displayed_seq(form, follower), booking.number)
         shown = _form_values(booking_of(history, booking.number, shown_seq), translate)
-        edited = _edited_values(form, shown, current)
+        edit = _read_booking_edit(form, shown, current)
+        edited = dict(edit.changes)
         # The booking form has one field for both.
         is_named_by_title = current[NAME] == current[TITLE]
 
@@ -84,7 +86,7 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Pa
                 "rooms/edit_booking.html",
                 400 if errors or problem else 200,
                 booking=booking,
-                values=current | edited,
+                values=edit.values,
                 details=_detail_fields(state),
                 is_named_by_title=is_named_by_title,
                 errors=errors,
@@ -100,8 +102,8 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Pa
 
         if not edited:
             return RedirectResponse(url, 303) if is_posted else render_form({})
-        if outdated := [name for name in edited if current[name] != shown.get(name, "")]:
-            return render_form({name: translate("amend.outdated", value=current[name]) for name in outdated})
+        if edit.conflicts:
+            return render_form(edit.conflict_errors(translate))
         new_name = {NAME: edited[TITLE]} if is_named_by_title and edited.get(TITLE) else {}
         try:
             values = _parse_amendment_values(state, new_name | edited, translate)
@@ -178,18 +180,19 @@ def _form_values(booking: BookingState, translate: Translations) -> dict[str, st
     }
 
 
-def _edited_values(form: FormData, shown: Mapping[str, str], current: Mapping[str, str]) -> dict[str, str]:
-    """Return the fields that the user changed. Only those are sent, so that an open form reverts nobody's change."""
-    edited = {}
+def _read_booking_edit(form: FormData, shown: Mapping[str, str], current: Mapping[str, str]) -> FormEdit:
+    """Return the fields that the user changed, except those that already have their new value."""
+    submitted = {}
     for name in current.keys() & form.keys():
         text = clean_text(str(form[name])[:_VALUE_CHARS_MAX])
-        if not text and name in (ENROLLMENT, TIMES):  # these two cannot be removed
-            continue
-        # A link that repeats the enrollment asks for a room of that size. Only the form sends `visto`.
-        is_resent = name == ENROLLMENT and "visto" not in form
-        if is_resent or text not in (clean_text(shown.get(name, "")), clean_text(current[name])):
-            edited[name] = text
-    return edited
+        is_required = name in (ENROLLMENT, TIMES)
+        if (text or not is_required) and text != clean_text(current[name]):
+            submitted[name] = text
+    edit = compare_values(dict.fromkeys(current, "") | dict(shown), submitted, current)
+    # A link that repeats the enrollment asks for a room of that size. Only the form sends `visto`.
+    if "visto" not in form and current[ENROLLMENT] and form.get(ENROLLMENT) == current[ENROLLMENT]:
+        return edit._replace(changes={**edit.changes, ENROLLMENT: current[ENROLLMENT]})
+    return edit
 
 
 def _parse_amendment_values(
