@@ -7,7 +7,9 @@ from pathlib import Path
 from tests.process.reader import Example, Reader, examples_in
 from tests.process.running_cluster import REPOSITORY
 
-ASK_FIRST = ("aulario term open", "aulario import")
+ASK_FIRST = ("aulario term open", "aulario import", "aulario term close")
+FAILING = ("aulario import", "aulario term close")
+"""One section is denied, and the term has not ended."""
 
 
 def test_guide_commands_give_the_described_results(tmp_path: Path) -> None:
@@ -24,7 +26,7 @@ def test_guide_commands_give_the_described_results(tmp_path: Path) -> None:
                 allocations = reader.type(Example("aulario allocations --program Historia -o json --dir cluster", ""))
                 command = command.replace("TRANSACTION", re.findall(r'"transaction_id": "([^"]+)"', allocations)[0])
             answer = " --yes" if command.startswith(ASK_FIRST) else ""
-            expected = "test $? = 1" if "aulario import" in command else "test $? = 0"  # one section is denied
+            expected = "test $? = 1" if command.startswith(FAILING) else "test $? = 0"
             outputs[command] = reader.type(Example(f"{command}{answer}; {expected}", ""))
     finally:
         reader.stop()
@@ -33,3 +35,4 @@ def test_guide_commands_give_the_described_results(tmp_path: Path) -> None:
     assert re.search(r"A-101 +\d+ +Tue.* Anatomía 01", outputs["aulario explain Fisiología --dir cluster"])
     closure = next(output for command, output in outputs.items() if command.startswith("aulario room close"))
     assert "instead of B-103, October 6 to 13" in closure
+    assert "add --drop-meetings" in outputs["aulario term close 2037-2 --dir cluster"]

@@ -67,6 +67,7 @@ def close(
     Examples:
       aulario term close 2037-2 --dir cluster
       aulario term close 2037-2 --as operator:ana --yes -o json
+      aulario term close Draft --drop-meetings
     """
     request = plan_closing(Actor.with_key(principal), name, drops_meetings=drop_meetings).command
     cluster_flags = cluster.cluster_flag
