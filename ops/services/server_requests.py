@@ -21,7 +21,7 @@ from nodes.rooms.wire.messages import (
     TermRequest,
 )
 from ops.errors import REFUSED, UNREACHABLE, ErrorKind, OperationError, PrimaryUnreachable
-from projections.rooms.commands import ACCEPTED, UNAVAILABLE, CorrectPlacements, Reinstate, Release, Reserve
+from projections.rooms.commands import ACCEPTED, BAD_FIELD, UNAVAILABLE, CorrectPlacements, Reinstate, Release, Reserve
 from projections.rooms.directory.events import DirectoryChange
 from projections.rooms.domain.limits import HOLD_MS_MAX
 
@@ -47,6 +47,11 @@ def refusal_error(purpose: str, refusal: Res) -> OperationError:
 
 def is_unanswered(answer: ServerAnswer) -> bool:
     return isinstance(answer, Res) and answer.status == UNKNOWN
+
+
+def is_refused_by_earlier_release(answer: object) -> bool:
+    """Return whether a server did not know a request's type, as during a rolling upgrade."""
+    return isinstance(answer, Res) and answer.code == BAD_FIELD and (answer.reason or "").startswith("tipo:")
 
 
 def exit_status_of(refusal: Res) -> ErrorKind:

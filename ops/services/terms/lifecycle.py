@@ -6,7 +6,7 @@ from uuid import uuid4
 
 from es.errors import LogError
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.wire.messages import CloseRequest, Res
+from nodes.rooms.wire.messages import CloseRequest
 from ops.errors import REFUSED, OperationError
 from ops.services.errors import InvalidInput
 from ops.services.plans import Actor, CommandPlan, Note, ReadHistory
@@ -14,7 +14,6 @@ from ops.text.dates import booked_times_in_words
 from ops.text.formatting import printable_text
 from ops.text.placements import closures_in_words
 from ops.text.translations import Translations
-from projections.rooms.commands import BAD_FIELD
 from projections.rooms.decisions.term_admission import similar_term_reason
 from projections.rooms.directory.events import CurrentTermChosen
 from projections.rooms.domain.moment import Moment
@@ -89,11 +88,6 @@ def plan_closing(
 ) -> CommandPlan[CloseRequest]:
     request = CloseRequest(transaction_id or str(uuid4()), term, drops_meetings=drops_meetings)
     return CommandPlan(request, actor.operator_role())
-
-
-def is_refused_by_earlier_release(refusal: Res) -> bool:
-    """Return whether a server did not know the type of a request to close a term, as during a rolling upgrade."""
-    return refusal.code == BAD_FIELD and (refusal.reason or "").startswith("tipo:")
 
 
 def preview_losses(history: RequestHistory, name: str, moment: Moment) -> TermLosses:

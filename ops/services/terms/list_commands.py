@@ -10,7 +10,7 @@ from ops.errors import REFUSED
 from ops.services.errors import InvalidInput
 from ops.services.plans import Actor, CommandPlan
 from ops.services.terms.opening import TermRoomList
-from projections.rooms.commands import BAD_FIELD, DetailedReason, ReasonCode, RoomListEdit
+from projections.rooms.commands import DetailedReason, ReasonCode, RoomListEdit
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.name_matching import find_renamed_rooms
 from projections.rooms.history.store import RequestHistory
@@ -64,8 +64,3 @@ def is_stale_list(answer: object) -> bool:
     """Return whether the primary refused room lists because someone else has changed one of the terms' rooms."""
     reason = answer.reason if isinstance(answer, Res) else None
     return isinstance(reason, DetailedReason) and reason.code == ReasonCode.LIST_CHANGED
-
-
-def needs_upgraded_primary(answer: object) -> bool:
-    """Return whether a primary of the previous release refused the lists of several terms, as during an upgrade."""
-    return isinstance(answer, Res) and answer.code == BAD_FIELD and (answer.reason or "").startswith("tipo:")

@@ -13,8 +13,9 @@ from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions
 from ops.errors import REFUSED, OperationError
 from ops.services.plans import Actor
+from ops.services.server_requests import is_refused_by_earlier_release
 from ops.services.terms.concurrent_lists import ATTEMPTS_MAX, find_overlaps, reapply_changes
-from ops.services.terms.list_commands import is_stale_list, needs_upgraded_primary, plan_room_lists
+from ops.services.terms.list_commands import is_stale_list, plan_room_lists
 from ops.services.terms.opening import TermRoomList, preview_room_list
 from ops.services.terms.term_lists import TermLists
 from ops.services.terms.years import with_year_additions
@@ -64,7 +65,7 @@ class RoomListSender:
         """Ask, send, print the reply and raise click's Exit. Raises OperationError."""
 
         def revise(refusal: Res) -> OpenRequest | None:
-            if needs_upgraded_primary(refusal):
+            if is_refused_by_earlier_release(refusal):
                 raise OperationError(get_translations("en")("room_lists.needs_upgrade"), REFUSED)
             if not is_stale_list(refusal) or self._attempts == ATTEMPTS_MAX:
                 return None

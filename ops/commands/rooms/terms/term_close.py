@@ -23,9 +23,9 @@ from ops.config.time_zone import current_moment, today
 from ops.errors import REFUSED, OperationError
 from ops.services.logged_settings import current_configuration
 from ops.services.plans import Actor
+from ops.services.server_requests import is_refused_by_earlier_release
 from ops.services.terms.lifecycle import (
     describe_year_losses,
-    is_refused_by_earlier_release,
     plan_closing,
     preview_closing,
     preview_losses,

@@ -11,7 +11,8 @@ from es.name_validation import clean_text
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.messages import Res
 from ops.services.errors import InvalidInput
-from ops.services.terms.list_commands import is_stale_list, needs_upgraded_primary, plan_room_lists
+from ops.services.server_requests import is_refused_by_earlier_release
+from ops.services.terms.list_commands import is_stale_list, plan_room_lists
 from ops.services.terms.name_conflicts import TwoRoomNames, conflict_in_words
 from ops.services.terms.opening import TermRoomList, check_new_term_name, find_source_term
 from ops.services.terms.term_lists import plan_term_lists
@@ -75,7 +76,7 @@ def build_routes(config: ClusterConfig, history: RequestHistory, sender: Command
         reply = await action.send(sender, plan.command, plan.role)
         if is_stale_list(reply) and name in history.terms:
             return show_error(translate("new_term.exists", term=name))
-        if needs_upgraded_primary(reply):
+        if is_refused_by_earlier_release(reply):
             return show_error(translate("room_lists.needs_upgrade"))
         if reply is None or isinstance(reply, Res):
             return show_error(translate("terms.unknown") if reply is None else refusal_in_words(reply, translate))

@@ -13,10 +13,11 @@ from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.messages import DirectoryRequest, Res
 from ops.errors import OperationError
 from ops.services.errors import InvalidInput
+from ops.services.server_requests import is_refused_by_earlier_release
 from ops.services.terms.concurrent_lists import ATTEMPTS_MAX
 from ops.services.terms.joined_rooms import find_outdated_joined_rooms
 from ops.services.terms.lifecycle import plan_current_term
-from ops.services.terms.list_commands import is_stale_list, needs_upgraded_primary, plan_room_lists
+from ops.services.terms.list_commands import is_stale_list, plan_room_lists
 from ops.services.terms.removed_rooms import find_removed_rooms
 from ops.services.terms.term_lists import plan_term_lists
 from ops.services.terms.years import with_year_additions
@@ -117,7 +118,7 @@ def build_routes(
         answer = await action.send(sender, plan.command, plan.role)
         if is_stale_list(answer):
             return None
-        if needs_upgraded_primary(answer):
+        if is_refused_by_earlier_release(answer):
             return show_problem(translate("room_lists.needs_upgrade"))
         if answer is None or isinstance(answer, Res):
             if answer is not None and (collision := rename_collision_in_words(answer.reason, translate)):

@@ -16,9 +16,9 @@ from nodes.rooms.wire.messages import DirectoryRequest, Res
 from ops.config.time_zone import current_moment, today
 from ops.errors import OperationError
 from ops.services.errors import InvalidInput
+from ops.services.server_requests import is_refused_by_earlier_release
 from ops.services.terms.lifecycle import (
     describe_year_losses,
-    is_refused_by_earlier_release,
     plan_closing,
     plan_current_term,
     preview_losses,
@@ -139,7 +139,7 @@ def build_routes(
         action = PageAction(request, "closed a term", term=name)
         plan = plan_closing(action.person.actor, name, str(form.get("id", "")), drops_meetings="cancela" in form)
         answer = await action.send(sender, plan.command, plan.role)
-        if isinstance(answer, Res) and is_refused_by_earlier_release(answer):
+        if is_refused_by_earlier_release(answer):
             return RedirectResponse(str(url.include_query_params(rechazo="EARLIER_RELEASE")), 303)
         if isinstance(answer, Res) and answer.code == MEETINGS_AHEAD:
             answer = answer._replace(reason=None)  # it names the command's option, and the page has a checkbox

@@ -10,7 +10,7 @@ from nodes.rooms.clients.operator_client import payload_of
 from nodes.rooms.server.worker_protocol import from_tagged_tuple, pack, to_tagged_tuple, unpack
 from nodes.rooms.wire.messages import CorrectRequest, InvalidMessage, OpenRequest, Receipt, TermChangeReply
 from nodes.transport.encoding import Encoding
-from projections.rooms.commands import Change
+from projections.rooms.commands import Change, RoomListEdit
 from projections.rooms.domain.catalog import OwningFaculty, Room
 from tests.unit.rooms.histories import LABELLED
 
@@ -46,6 +46,10 @@ def test_term_requests_and_replies_round_trip(encoding: Encoding) -> None:
     request = request._replace(rooms=(LABELLED.rooms[0]._replace(kept_for=kept_for), *LABELLED.rooms[1:]))
     assert wire.decode_requests(wire.encode(request, encoding)).messages == [request]
     assert from_tagged_tuple(unpack(pack(to_tagged_tuple(request)))) == request
+    edit = RoomListEdit("2027-1", LABELLED.catalog_id, request.rooms, request.renamed, ("B9",))
+    request = request._replace(replaces="", other_terms=(edit,))
+    assert wire.decode_requests(wire.encode(request, encoding)).messages == [request]
+    assert from_tagged_tuple(unpack(pack(to_tagged_tuple(request)))).other_terms[0].rooms[0].kept_for[0].faculty_id == 1
     changes = Change(3, "t1", "A1", "A2"), Change(3, "t1", "A3", ""), Change(3, "t2", "A4", None)
     correction = CorrectRequest("c1", "2026-2", "flood", ("A1",), ("A2",), changes)
     assert wire.decode_requests(wire.encode(correction, encoding)).messages == [correction]

@@ -7,6 +7,7 @@ from unittest.mock import patch
 import pytest
 
 from nodes.rooms.principals import OPERATOR
+from nodes.rooms.wire import schema
 from nodes.rooms.wire.messages import OpenRequest
 from ops.services.errors import InvalidInput
 from ops.services.plans import Actor
@@ -17,7 +18,7 @@ from projections.rooms.commands import OpenTerm
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.limits import LABELS_MAX, OTHER_TERMS_MAX
 from tests.laws.campus import opened_campus, run_command
-from tests.laws.memory_server import MemoryConnection
+from tests.laws.memory_server import MemoryConnection, serve
 
 FIRST_ROOMS = {"Oak": 40, "Elm": 60}
 
@@ -139,6 +140,18 @@ def test_a_person_is_asked_again_if_a_new_class_would_lose_its_seats(campus):
     with terminal(book, True, False):
         outcome = run_command("room", "edit", "Elm", "--seats", 30)
     assert ("Logic" in outcome.stderr, seats_in(campus, "T")) == (True, FIRST_ROOMS)
+
+
+def test_a_primary_of_the_previous_release_changes_one_term_but_not_several(campus, monkeypatch):
+    def serve_without_abr2(*arguments):
+        with monkeypatch.context() as server:
+            server.delitem(schema._TO_SERVERS, "ABR2")
+            return serve(*arguments)
+
+    monkeypatch.setattr("tests.laws.memory_server.serve", serve_without_abr2)
+    refused = list_rooms("T", {"Oak": 34, "Elm": 60}, "--yes")
+    assert (refused.status, "upgraded" in refused.stderr, seats_in(campus, "T")) == (1, True, FIRST_ROOMS)
+    assert list_rooms("T", {"Oak": 34, "Elm": 60}, "--yes", "--this-term").status == 0
 
 
 @pytest.mark.parametrize(("term_count", "room_count"), [(OTHER_TERMS_MAX + 2, 1), (8, 1_000)])
