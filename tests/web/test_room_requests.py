@@ -498,16 +498,14 @@ def test_changed_form_is_not_taken_for_a_retry(site, room, changed):
     assert page.find("[name=id]")["value"] != values["id"]
 
 
-def test_cancel_form_resent_for_another_meeting_is_not_taken_for_a_retry(site, lecturer, coordinator, room):
-    url = ask(lecturer, room, "Seminar", repetir="semanal", ultimo="2026-09-09")
-    approve(coordinator, url)
-    lecturer.goto(url)
-    form = lecturer.node
-    lecturer.click(lecturer.find("#cancel button"))
-    lecturer.node = form
-    lecturer.check("[value=todas]")
-    lecturer.click(lecturer.find("#cancel button"))
-    assert "check it and confirm again" in lecturer.text("[role=alert]")
+def test_correction_resent_for_another_room_is_not_taken_for_a_retry(site, room):
+    page = ProxyClient(site, OPERATOR)
+    form = {"periodo": TERM, "accion": "cerrar", "motivo": "Paint", "id": str(uuid4())}
+    rooms = room, f"A-{next(_numbers)}"
+    for name in rooms:
+        page.post("/aulas/corregir", form | {"elegida": name})
+    lecturer = new_lecturer(site)
+    assert [ask(lecturer, name, "Talk").endswith("/pedir/aula") for name in rooms] == [True, True]
 
 
 @pytest.mark.parametrize("user", ["lecturer@example.edu", OPERATOR])
