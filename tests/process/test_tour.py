@@ -12,6 +12,7 @@ import pytest
 from ops.config.directory import read_process_ids
 from ops.lab.drills.faults import is_process_alive
 from tests.process.running_cluster import spawn, wait_for
+from tests.time_zones import NO_ZONE
 from tests.unit.ops.command import aulario, json_lines
 from tests.waiting import WITHIN_S
 from tests.web.client import Client, Upload
@@ -99,6 +100,7 @@ def test_tour_survives_its_failover_prints_a_working_audit_command_and_cleans_up
         "TMPDIR": str(scratch),
         "PATH": "",
         "TZ": "UTC",
+        **NO_ZONE,
     }
     with spawn("tour", settings=settings, stderr=console) as tour:
         try:
