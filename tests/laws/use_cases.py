@@ -378,7 +378,7 @@ class UseCases:
 
     def reopen_room(self, room, choice):
         displaced = self._story.displaced.get(room, ()) if choice % 3 else ()
-        words = "room", "reopen", room, "--return" if choice % 3 else "--no-return", *REASON, *JSON
+        words = "room", "reopen", room, "--all", "--return" if choice % 3 else "--no-return", *REASON, *JSON
         return Action({section: {ROOM} for section in displaced}, words)
 
     def undo_correction(self):

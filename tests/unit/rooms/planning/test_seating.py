@@ -165,7 +165,7 @@ def test_room_that_was_released_by_hand_stays_released(office, values):
     release(office, "Art", "--room", "Small", "--on", day(4))
     for room in ("Medium", "Large", "Small"):
         close(office, room, day(6))
-    office.run("room", "reopen", "Small", "Medium", "Large", "--on", day(6), "--no-return", "--reason", "repaired")
+    office.run("room", "reopen", "Small", "Medium", "Large", "--on", day(6), "--all", "--no-return", "--reason", "done")
     office.send(ranged("Art", "Mo 8-10", **{"room": "Small"} | values), "--keep-rooms")
     assert [meeting.day for meeting in office.meetings("Art") if not meeting.rooms] == [day(4)]
 
