@@ -226,8 +226,8 @@ def test_a_reopening_names_its_closure_and_can_be_undone(writer):
 
     undo = writer.correct("undo", undoes=reopening["receipt"]["seq"])
     assert writer.correct("undo", undoes=reopening["receipt"]["seq"])["receipt"]["seq"] == undo["receipt"]["seq"]
-    writer.correct("undo twice", undoes=reopening["receipt"]["seq"], status=422)
-    writer.correct("still unclear", reopens=["A-1"], status=422)
+    writer.correct("undo-twice", undoes=reopening["receipt"]["seq"], status=422)
+    writer.correct("still-unclear", reopens=["A-1"], status=422)
     assert writer.correct("all", reopens=["A-1"], all_closures=True)["warning"] is None
 
 

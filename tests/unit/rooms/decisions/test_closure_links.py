@@ -54,7 +54,8 @@ def test_the_audit_reports_links_below_format_level_7(campus):
 
 def test_the_primary_refuses_links_below_format_level_7(monkeypatch):
     monkeypatch.setattr(FallCampus, "format_level", SIXTH_LEVEL)
-    campus = FallCampus(40)
-    campus.do(campus.command(closes=("A-1",)))
-    lifts = (ClosurePart(campus.batches[-1].last_seq, ("A-1",)),)
-    assert campus.do(campus.command(reopens=("A-1",), lifts=lifts)).code == BAD_FIELD
+    campus = FallCampus(40, 40)
+    campus.book("Algebra", *MO_WE)
+    campus.close("A-2", TWO_WEEKS)
+    lifts = (ClosurePart(campus.batches[-1].last_seq, ("A-2",)),)
+    assert campus.do(campus.command(reopens=("A-2",), lifts=lifts)).code == BAD_FIELD
