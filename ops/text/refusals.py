@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from ops.text.dates import date_in_words, date_range_with_year_in_words
 from ops.text.meeting_times import hours_in_words, join_with_and
-from ops.text.term_labels import term_in_sentence
+from ops.text.term_labels import replace_year_names, term_in_sentence
 from ops.text.translations import Translations
 from projections.rooms.commands import DetailedReason, ReasonCode, ReasonValues
 from projections.rooms.decisions.blocking_requests import HeldRoom
@@ -32,7 +32,7 @@ def translate_refusal(reason: str | None, translate: Translations) -> str:
     shows_original = translate.language == ENGLISH and translate.shows_internals
     # The servers' English text would show the name of a year.
     if reason is None or (shows_original and not _is_about_a_years_room(reason)):
-        return reason or ""
+        return replace_year_names(reason or "", translate)
     if isinstance(reason, DetailedReason):
         text = _translate_reason_code(reason.code, reason.values, translate)
         held_room = HeldRoom.from_reason(reason)

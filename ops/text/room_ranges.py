@@ -1,6 +1,6 @@
-"""Abbreviate lists of room ids with ranges."""
+"""Join room ids for people, optionally abbreviated with ranges."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final
 
 from ops.text.formatting import join_names
@@ -11,11 +11,22 @@ RANGE_MIN: Final = 3
 TO: Final = "\N{EN DASH}"
 
 
-def abbreviate_room_ids(rooms: Sequence[str]) -> str | None:
+def join_room_ids(rooms: Iterable[str]) -> str:
+    """Join room ids with commas, or with semicolons if an id contains a comma."""
+    rooms = tuple(rooms)
+    return ("; " if any("," in room for room in rooms) else ", ").join(rooms)
+
+
+def abbreviate_room_ids(rooms: Sequence[str], join: Callable[[Iterable[str]], str] = join_room_ids) -> str | None:
     """Join room ids, abbreviating consecutively numbered rooms to a range. Return None if there are none."""
     if len(rooms) < 2:
         return rooms[0] if rooms else None
-    return join_names(rooms if len(rooms) < RANGE_MIN else _collapse_into_ranges(rooms)) or None
+    return join(rooms if len(rooms) < RANGE_MIN else _collapse_into_ranges(rooms)) or None
+
+
+def room_cell(rooms: Sequence[str]) -> str | None:
+    """Like `abbreviate_room_ids`, with the separators that the manual promises for the tables of commands."""
+    return abbreviate_room_ids(rooms, join_names)
 
 
 def _collapse_into_ranges(rooms: Sequence[str]) -> Iterator[str]:

@@ -57,7 +57,7 @@ def test_closing_a_building_for_the_winter_moves_both_terms_and_opens_the_year(s
     assert page.texts("#steps li") == [
         "Take one section of term Fall out of the rooms.",
         "Take one section of term Spring out of the rooms.",
-        "Close Ash Elm: December 1, 2026 to February 12, 2027.",
+        "Close Ash, Elm: December 1, 2026 to February 12, 2027.",
     ]
     assert event_count(site) == count
 
@@ -198,7 +198,7 @@ def test_a_refused_step_leaves_the_rooms_open_and_a_new_preview_has_the_rest(sit
     assert page.texts("#steps li") == [
         "Take one section of term Fall out of the rooms.",
         "Take one section of term Spring out of the rooms.",
-        "Close Ash Elm: December 1, 2026 to February 12, 2027.",
+        "Close Ash, Elm: December 1, 2026 to February 12, 2027.",
     ]
     assert "Chemistry" not in page.text("main")
     page.submit()

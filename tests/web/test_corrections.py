@@ -75,12 +75,12 @@ def test_rooms_are_moved_swapped_closed_and_reopened(site, browse, visit):
     page.click("Física")
     assert re.search(r"en lugar de B02-C05\. .* · obras", page.texts(".story li")[0])
     assert "B02" not in page.text(".given")
-    assert page.text("#why summary") == "Por qué recibió B01-C03 B01-L01"
+    assert page.text("#why summary") == "Por qué recibió B01-C03, B01-L01"
     page.click("Cancelar…")
     page.fill("#motivo", "se canceló")
     page.submit()
     cancellation, allocation = page.text(".why:has(h2)"), page.text("#why")
-    assert re.search(r"Por qué\s*se canceló", cancellation) and "Por qué recibió B01-C03 B01-L01" in allocation
+    assert re.search(r"Por qué\s*se canceló", cancellation) and "Por qué recibió B01-C03, B01-L01" in allocation
     assert "Operación (local) canceló la reserva: se canceló" in page.text(".story")
     assert page.count(".given") == 0
     correct(page, "B02-C05", "Reabrir", reason="terminaron")
@@ -178,7 +178,7 @@ def test_forms_left_open_change_only_the_requests_that_they_displayed(site, brow
     assert re.search("Pintura.*B01-C01", before)
     for page, *rooms in ((move, "B01-C05"), (swap, "B01-C01"), (close, "B01-C01"), (previewed,)):
         preview(page, "ruido", *rooms)
-        assert page.texts("#conflicts td") == ["Robótica", "B01-C01 B01-C02", "B01-C02 B01-C09"]
+        assert page.texts("#conflicts td") == ["Robótica", "B01-C01, B01-C02", "B01-C02, B01-C09"]
     check_look(move, "move-conflict")
     preview(release, "ruido")
     assert "No se cambió nada" in release.text(".note")

@@ -144,7 +144,7 @@ def _describe_field(name: str, value: Any) -> str:
     match name, value:
         case "rooms" | "rows", list():
             return format_count(len(value), name.removesuffix("s"))
-        case _, list() if name in ROOM_LISTS:
+        case _, list() if name in (*ROOM_LISTS, "closed", "reopened"):
             return f"{name} {abbreviate_room_ids(value)}"
         case "deadline", _:
             return f"until {local_datetime(value):%H:%M:%S}"

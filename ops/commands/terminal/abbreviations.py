@@ -8,7 +8,7 @@ from typing import Final
 from ops.commands.terminal.wrapping import terminal_width
 from ops.errors import USAGE, OperationError
 from ops.text.formatting import join_names
-from ops.text.room_ranges import abbreviate_room_ids
+from ops.text.room_ranges import abbreviate_room_ids, join_room_ids
 
 ID_CHARS_MIN: Final = 8
 HASH_CHARS: Final = 12
@@ -69,4 +69,6 @@ def expand_abbreviated_id(typed_id: str, known_ids: Iterable[str]) -> str:
 
 def room_list(rooms: Sequence[str], *, err: bool = False) -> str:
     """Join room ids for stdout (with `err`, stderr): as ranges in a terminal, and in full for a pipe."""
-    return join_names(rooms) if terminal_width(err=err) is None else abbreviate_room_ids(rooms) or ""
+    if terminal_width(err=err) is not None:
+        return abbreviate_room_ids(rooms) or ""
+    return join_room_ids(rooms) if err else join_names(rooms)  # scripts split stdout at spaces

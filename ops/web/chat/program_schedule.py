@@ -214,4 +214,4 @@ def format_rooms_with_building(rooms: Sequence[Room]) -> str:
         ids = [room.id for room in members]
         text = abbreviate_room_ids(ids) or ""
         texts.append(text if all(building in room_id for room_id in ids) else f"{text} ({building})")
-    return ", ".join(texts)
+    return "; ".join(texts)

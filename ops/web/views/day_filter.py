@@ -11,6 +11,7 @@ from ops.text.translations import Translations
 from ops.web.views.schedule_blocks import BOOKING_MINUTES, SLOT_MINUTES_MIN, is_free_during
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import SLOT_MINUTES
+from projections.rooms.domain.name_matching import distinct_names
 from projections.rooms.queries.dated_schedule import RoomDay
 from projections.rooms.queries.room_search import has_feature
 from projections.rooms.queries.timetable import DAY_MINUTES
@@ -58,7 +59,7 @@ def day_filter(params: QueryParams, translate: Translations, now: datetime) -> D
         text=" ".join((params.get("q") or params.get("aula", "")).split()),
         building=params.get("edificio", ""),
         seats=int(seats or 0),
-        features=tuple(filter(None, params.getlist("necesita"))),
+        features=tuple(distinct_names(filter(None, params.getlist("necesita")))),
         free_interval=_interval_from(now) if is_for_now else _parse_free_interval(params, translate, errors),
         errors=errors,
         is_for_now=is_for_now,

@@ -35,6 +35,14 @@ def normalize_name(name: str) -> str:
     return _LEADING_ZEROS.sub("", _DASH.sub("-", words))
 
 
+def distinct_names(names: Iterable[str]) -> list[str]:
+    """Return the first spelling of each name, in natural order."""
+    spellings: dict[str, str] = {}
+    for name in names:
+        spellings.setdefault(normalize_name(name), name)
+    return sorted(spellings.values(), key=name_sort_key)
+
+
 def search_key(text: str) -> str:
     """Reduce a text to its letters and digits, without case and accents, so that `bio101` finds `BIO 101`."""
     return "".join(filter(str.isalnum, fold_for_search(text))) or text

@@ -85,7 +85,7 @@ from ops.text.formatting import format_count, printable_text
 from ops.text.import_plans import section_name
 from ops.text.output_formats import JSON
 from ops.text.outside_dates import outside_dates_in_words
-from ops.text.room_ranges import abbreviate_room_ids
+from ops.text.room_ranges import abbreviate_room_ids, room_cell
 from ops.text.translations import get_translations
 from projections.rooms.commands import RULE_VIOLATION
 from projections.rooms.directory.import_answers import has_answers
@@ -524,7 +524,7 @@ def _skipped_row(row: SkippedRow, result: RowResult) -> Mapping[str, Any]:
         "program": row.program,
         "group": row.group,
         "hours": row.times_text,
-        "keeps": abbreviate_room_ids(result.rooms),
+        "keeps": room_cell(result.rooms),
         "why": result.reason,
     }
 

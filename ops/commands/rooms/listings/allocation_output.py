@@ -25,7 +25,7 @@ from ops.text.dates import weekly_hours
 from ops.text.formatting import format_timestamp
 from ops.text.output_formats import JSON, TABLE, XLSX
 from ops.text.placements import allocation_dates_in_words, amendments_in_words, placements_in_words, schedule_in_words
-from ops.text.room_ranges import abbreviate_room_ids
+from ops.text.room_ranges import room_cell
 from ops.text.translations import get_translations
 from projections.rooms.audit.term_filter import TermFilter
 from projections.rooms.domain.dated_times import RoomPlacement
@@ -323,10 +323,10 @@ def _allocation_row(allocation: Allocation) -> dict[str, Any]:
         "confirmed": format_timestamp(allocation.confirmed),
         "corrected": format_time_cell(allocation.corrected),
         "moved from": allocation.moved_from,
-        "rooms": abbreviate_room_ids(allocation.classrooms + allocation.labs),
-        "classrooms": abbreviate_room_ids(allocation.classrooms),
-        "labs": abbreviate_room_ids(allocation.labs),
-        "mobile": abbreviate_room_ids(allocation.mobile),
+        "rooms": room_cell(allocation.classrooms + allocation.labs),
+        "classrooms": room_cell(allocation.classrooms),
+        "labs": room_cell(allocation.labs),
+        "mobile": room_cell(allocation.mobile),
         "state": allocation.state,
         "moved to": allocation.moved_to,
         "ended": format_time_cell(allocation.ended),

@@ -23,7 +23,7 @@ from ops.text.dates import meetings_in_words
 from ops.text.formatting import natural_sort_key
 from ops.text.output_formats import CSV, JSON, TABLE, XLSX
 from ops.text.placements import placements_in_words
-from ops.text.room_ranges import abbreviate_room_ids
+from ops.text.room_ranges import room_cell
 from ops.text.translations import get_translations
 from projections.rooms.domain.catalog import LAB
 from projections.rooms.domain.meeting_times import format_hours_compactly, has_weeks_per_meeting
@@ -135,7 +135,7 @@ def _schedule_cells(
         times = {_format_times_cell(section) for section in program_sections}
         rooms = {room for section in program_sections for room, _ in section.placements}
         hours = times.pop() if len(times) == 1 else f"{len(times)} different times"
-        cells[program] = {"hours": hours, "rooms": abbreviate_room_ids(sorted(rooms, key=natural_sort_key))}
+        cells[program] = {"hours": hours, "rooms": room_cell(sorted(rooms, key=natural_sort_key))}
     return cells
 
 

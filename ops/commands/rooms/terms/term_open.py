@@ -233,7 +233,7 @@ def _print_requests_losing_rooms(lifecycles: Sequence[RequestLifecycle], output:
 def describe_allocation(lifecycle: RequestLifecycle) -> str:
     """Return an allocation's program, rooms and transaction on one line."""
     transaction = f"transaction {lifecycle.transaction_id} of faculty {lifecycle.faculty_id}"
-    return printable_text(f"{lifecycle.display_label}: {room_list(lifecycle.rooms)} ({transaction})")
+    return printable_text(f"{lifecycle.display_label}: {room_list(lifecycle.rooms, err=True)} ({transaction})")
 
 
 def _allocation_json_fields(lifecycle: RequestLifecycle) -> dict[str, Any]:

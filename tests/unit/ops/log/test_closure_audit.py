@@ -151,7 +151,7 @@ def test_date_of_a_closure_for_some_hours(campus, notes):
 def test_date_names_the_closures_of_the_selected_rooms(campus, notes):
     campus.reserve("t", 1, 0, term="Fall", program="Latin", accept=True)
     seq = campus.close(YEAR, "2031-03-01", "2031-03-20", ("Oak", "Elm"))
-    expected = [f"Oak Elm are closed: March 1 to 20 (roof; {YEAR}, seq {seq})"]
+    expected = [f"Oak, Elm are closed: March 1 to 20 (roof; {YEAR}, seq {seq})"]
     for options in ("", "Hall", "--building north", "Hall --program Latin"):
         assert notes("2031-03-05", options) == expected
     for options in ("Ash", "--building South", "--program Latin"):

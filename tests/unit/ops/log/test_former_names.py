@@ -14,7 +14,7 @@ CURIE = OAK._replace(id="Curie")
 
 
 def rename(campus, term, **new_ids):
-    """A closure makes every format level record the rename."""
+    """Rename rooms. The closure makes the term record that at any format level."""
     rooms = RequestHistory.of(campus.batches).terms[term].catalog.single_rooms
     campus.close(term, rooms=("Ash",), reason=f"event {len(campus.batches)}")
     listed = tuple(room._replace(id=new_ids.get(room.id, room.id)) for room in rooms)

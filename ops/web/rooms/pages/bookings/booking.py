@@ -45,6 +45,7 @@ from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.commands import ACCEPTED, NOT_FREE, UNAVAILABLE, Proposal
 from projections.rooms.domain.catalog import LAB, Catalog
 from projections.rooms.domain.meeting_times import DAYS
+from projections.rooms.domain.name_matching import distinct_names
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.years import first_day_in_name
 from projections.rooms.history.booking import Booking
@@ -218,8 +219,8 @@ def build_routes(
             faculties=faculties,
             repetitions=REPETITIONS,
             until=None if until is None else f"{until // 60}:{until % 60:02}",
-            features=sorted(
-                {label for room in availability.catalog.current_rooms for label in (room.building, *room.labels)}
+            features=distinct_names(
+                label for room in availability.catalog.current_rooms for label in (room.building, *room.labels)
             ),
             refusal=refusals.get(params["rechazo"], refusals["other"]) if "rechazo" in params else None,
             sent=earlier_submission(request, values["id"]),

@@ -45,6 +45,7 @@ from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.headcount import headcount_as_seats
 from projections.rooms.domain.limits import ROOMS_PER_REQUEST_MAX
 from projections.rooms.domain.meeting_times import Hours, Weeks, hour_texts, parse_week_ranges, week_texts, weeks_in
+from projections.rooms.domain.name_matching import distinct_names
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import EVENTS_PROGRAM, NamedTexts, Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, parse_date
@@ -363,4 +364,4 @@ def _is_valid_count(text: str, maximum: int) -> bool:
 
 def _room_labels(room_map: RoomMap) -> Sequence[str]:
     """Return the room attributes (labels) that a request can require or prefer, including building names."""
-    return sorted({label for cell in room_map.cells for label in (cell.room.building, *cell.room.labels)})
+    return distinct_names(label for cell in room_map.cells for label in (cell.room.building, *cell.room.labels))

@@ -36,6 +36,7 @@ from ops.text.dates import date_in_words
 from ops.text.effects import effect_sentences, meeting_days_in_words
 from ops.text.events import event_in_words
 from ops.text.placements import append_date_limits
+from ops.text.term_labels import replace_year_names
 from ops.text.translations import Translations
 from ops.web.actions.commands import CLOSE, REOPEN, CommandSender, principal_for_release
 from ops.web.actions.page_action import PageAction
@@ -224,7 +225,7 @@ def build_routes(
             problem = translate(
                 "preview.undo_conflict",
                 seq=str(later_event.seq),
-                event=event_in_words(later_event, follower.history, translate),
+                event=replace_year_names(event_in_words(later_event, follower.history, translate), translate),
             )
             return _render_refusal_page(request, origin, problem, later_event.seq)
         origin = origin._replace(notes=(*origin.notes, *(note.text(translate) for note in plan.notes)))

@@ -38,7 +38,7 @@ from ops.web.views.schedule_blocks import (
 )
 from ops.web.views.schedule_context import ScheduleContext, schedule_context
 from projections.rooms.domain.catalog import Room
-from projections.rooms.domain.name_matching import name_sort_key
+from projections.rooms.domain.name_matching import distinct_names, name_sort_key
 from projections.rooms.domain.term_rules import OPERATOR_ROLE
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_schedule import RoomDay
@@ -154,9 +154,8 @@ def render_day_page(
         nearest_day=nearest_day(context.calendar, day),
         in_words=partial(date_in_words, translate=translate, weekday=True),
         all_buildings=sorted({room.building for room in offered}, key=name_sort_key),
-        all_features=sorted(
-            {label for room in offered for label in room.labels} | {*search.features}, key=name_sort_key
-        ),
+        # The chosen features come first, so that their checkboxes keep the spelling in the address.
+        all_features=distinct_names([*search.features, *(label for room in offered for label in room.labels)]),
         terms=[term for term in map_builder.terms(context.term) if not is_year(history, term)],
         steps=() if audience.is_public else first_steps(current_user(request), history, map_builder, context.term),
     )

@@ -122,8 +122,10 @@ def test_program_requested_under_another_name_shows_both_names(cluster: Path, tm
 
 def test_consecutive_rooms_are_shortened_to_ranges() -> None:
     assert abbreviate_room_ids([]) is None
+    assert abbreviate_room_ids(["Oak Hall", "Elm"]) == "Oak Hall, Elm"
+    assert abbreviate_room_ids(["Hall, north", "Elm"]) == "Hall, north; Elm"
     assert abbreviate_room_ids(["A9", "A10", "A11", "B1", "B2", "Aula", "Aula", "C08", "C09", "C10", "C12"]) == (
-        "A9\N{EN DASH}A11 B1 B2 Aula Aula C08\N{EN DASH}C10 C12"
+        "A9\N{EN DASH}A11, B1, B2, Aula, Aula, C08\N{EN DASH}C10, C12"
     )
 
 
@@ -139,7 +141,7 @@ def test_room_names_with_spaces_are_separated_by_semicolons(tmp_path: Path) -> N
     [row] = csv.DictReader(aulario("allocations", tmp_path, "-o", "csv").stdout.splitlines())
     assert row["classrooms"] == "Lab; Lab 1; Lab 3; Room 1"
     assert "  Lab; Lab 1; Lab 3; Room 1  " in aulario("allocations", tmp_path).stdout
-    assert "Lab; Lab 1\N{EN DASH}Lab 3; Room 1" in aulario("explain", "t1", tmp_path).stdout
+    assert "Lab, Lab 1\N{EN DASH}Lab 3, Room 1" in aulario("explain", "t1", tmp_path).stdout
     assert "Lab 2 given back" in aulario("log", "tail", tmp_path).stdout
 
 

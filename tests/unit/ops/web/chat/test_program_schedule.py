@@ -66,9 +66,9 @@ def test_schedule_follows_allocations_corrections_and_releases(
     driver.reserve("waits", 1, 0, program_id=3, program="Física")
     assert now("Física") == [], "it is only proposed"
     driver.allocate("t1", 3, 1)
-    assert now("Sistemas") == [("All week", [("", "A2–A4, 203 (Ciencias)", "")])]
+    assert now("Sistemas") == [("All week", [("", "A2–A4; 203 (Ciencias)", "")])]
     driver.do(Correct("c1", TERM, ANA, "flood", ("A3",), (), (Change(1, "t1", "A3", ""),)))
-    assert now("Sistemas") == [("All week", [("", "A2 A4, 203 (Ciencias)", "")])]
+    assert now("Sistemas") == [("All week", [("", "A2, A4; 203 (Ciencias)", "")])]
     driver.do(Release("t1", 1, "faculty:1", ""))
     assert now("Sistemas") == []
     driver.do(CloseTerm(TERM, ANA, drops_meetings=True))
@@ -92,7 +92,7 @@ def test_schedule_starts_with_the_current_class(
         assert schedule is not None
         return schedule.now, schedule.later
 
-    first, second = ("7:00–8:00", "A1", "section 01"), ("8:00–9:50, weeks 1–7", "A1 A2", "section 02")
+    first, second = ("7:00–8:00", "A1", "section 01"), ("8:00–9:50, weeks 1–7", "A1, A2", "section 02")
     assert days_at(7, 59)[0] == [("Today, Monday 4", [first, second]), ("Tuesday 5", [first, second])]
     now, later = days_at(8, 0)
     assert now == [("Today, Monday 4", [second]), ("Tuesday 5", [first, second])]
@@ -135,7 +135,7 @@ def test_each_change_is_announced_in_the_readers_language(
     assert announcements() == {"Sistemas": "Sistemas 03 has A1, Wed 8:00–9:50"}
     assert announcements("es") == {"Sistemas": "Sistemas 03 tiene A1, Mi 8:00–9:50"}
     driver.allocate("t2", 1, 1, program_id=2, program="Arte")
-    assert announcements() == {"Arte": "Arte has A2, 203 (Ciencias), all week"}
+    assert announcements() == {"Arte": "Arte has A2; 203 (Ciencias), all week"}
     driver.reserve("t3", 400, 0, program_id=2, program="Arte")
     assert announcements() == {"Arte": "There were not enough rooms for Arte, all week"}
     moved = (Change(1, group, "A1", "A4") for group in ("01", "02", "03"))
