@@ -7,7 +7,7 @@ from typing import Any, Final
 from es.codec import Batch
 from ops.config.time_zone import local_datetime
 from ops.text.formatting import format_count, format_timestamp, join_names
-from ops.text.room_ranges import abbreviate_room_ids
+from ops.text.room_ranges import room_cell
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import format_hours_compactly, parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.periods import Times
@@ -80,7 +80,7 @@ def _describe_request(body: Mapping[str, Any]) -> str:
     """Describe a Reserved or Denied event."""
     parts = [section_name(body["program"], body.get("group"))]
     parts += _describe_meeting_times(body)
-    rooms = abbreviate_room_ids([room for name in ROOM_LISTS for room in body.get(name, ())])
+    rooms = room_cell([room for name in ROOM_LISTS for room in body.get(name, ())])
     requested_counts = [
         format_count(number, kind.removesuffix("s")) for kind, number in body["asked"].items() if number
     ]
@@ -145,7 +145,7 @@ def _describe_field(name: str, value: Any) -> str:
         case "rooms" | "rows", list():
             return format_count(len(value), name.removesuffix("s"))
         case _, list() if name in (*ROOM_LISTS, "closed", "reopened"):
-            return f"{name} {abbreviate_room_ids(value)}"
+            return f"{name} {room_cell(value)}"
         case "deadline", _:
             return f"until {local_datetime(value):%H:%M:%S}"
         case "expires_us", _:

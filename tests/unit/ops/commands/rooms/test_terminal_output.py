@@ -29,7 +29,7 @@ ALGEBRA = "362546fd-a4c2-4dc8-89f4-c8e34292d80a"
 DENIED = "362546fd-a4ff-4dc8-89f4-c8e34292d80a"
 SYSTEMS = "74978b80-1c03-5261-874b-4fe6d9bd3aed"
 ALGEBRA_LINE = r"Algebra\b.*MO WE 08:00-10:00.* B01-C01\b"
-SYSTEMS_LINE = "Ingeniería de Sistemas.* B01-C02\N{EN DASH}B01-C08 B01-L01 B01-L02"
+SYSTEMS_LINE = "Ingeniería de Sistemas.* B01-C02\N{EN DASH}B01-C08,? B01-L01,? B01-L02"
 
 
 @pytest.fixture(scope="module")

@@ -89,6 +89,6 @@ def test_api_reads_the_past_under_any_name(site, name):
 def test_command(site, tmp_path, command):
     store(tmp_path / "log", site.campus.batches)
     words = [{"ROOM": "Curie Hall", "LOG": tmp_path / "log"}.get(word, word) for word in command.split()]
-    result = aulario(*words, environ={"AULARIO_TIME_ZONE": "UTC"})
+    result = aulario(*words, environ={"TZ": "America/Bogota"})
     assert f"note: {NOTE}" in result.stderr
     assert "algebra" in result.stdout

@@ -39,7 +39,7 @@ def test_feature_has_one_filter(campus, tmp_path, query, expected):
 def test_refused_undo_does_not_name_the_year(campus, tmp_path):
     closed = campus.close(YEAR)
     campus.send(CorrectPlacements, YEAR, OPERATOR, "done", reopens=("Oak",))
-    text = Site(campus, tmp_path).text(f"/registro/{closed}/deshacer")
+    text = Site(campus, tmp_path).get(f"/registro/{closed}/deshacer", 409)
     assert "the time between terms" in text and YEAR not in text
 
 
