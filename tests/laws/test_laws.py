@@ -21,7 +21,7 @@ from tests.laws.taken_date_generator import TakenDateGenerator
 from tests.unit.ops.command import json_lines
 
 UNFIXED = sorted(SAVED.glob("unfixed/*.jsonl"))
-EXAM_SEEDS = range(20)
+EXAM_SEEDS = (*range(20), 21)
 SPELLING_SEEDS = range(15)
 TAKEN_DATE_SEEDS = range(10, 30)
 

@@ -49,15 +49,7 @@ CONSTANTS = {
         (f"command: Requirements.{name}" for name in (*_AMENDED_FIELDS, "schedule", "name")),
         "a request's message has no such field",
     ),
-    **dict.fromkeys(
-        (
-            "command: FormatLevelRaised.level",
-            "FormatLevelRaised: FormatLevelRaised.level",
-            "history: Directory.format_level",
-            "state: Directory.format_level",
-        ),
-        "the primary writes only one level; the stored logs have the others",
-    ),
+    "command: FormatLevelRaised.level": "no command raises a log to an older level",
     "command: TimeZoneChosen.previous": "the primary sets it",
     "stamp: Attribution.role": "it is logged only as the actor",
     "history: Attribution.role": "it is logged only as the actor",

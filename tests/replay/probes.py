@@ -148,7 +148,7 @@ def _notes_of(history, term):
 
 def _position_probes(history, term, random):
     """Release bookings from the position of their last change, and from the one before it."""
-    [activated_seq] = history.event_seqs(types=["FormatLevelRaised"])
+    activated_seq = min(history.event_seqs(types=["FormatLevelRaised"]))
     dated_seqs = [seq for seq, note in _notes_of(history, term).items() if note.type == "TermDated"]
     bookings = [booking for booking in history.bookings_in_rooms(term) if booking.state == "confirmed"]
     for booking in random.sample(bookings, min(2, len(bookings))):

@@ -17,6 +17,7 @@ from tests.replay.coverage import CONSTANTS, REQUIRED, constant_fields, dicts_in
 from tests.replay.dict_orders import ORDERED, UNORDERED, key_orders
 from tests.replay.generated_history import GeneratedHistory
 from tests.replay.history_checks import check_every_operation, check_long_history
+from tests.replay.release_history import ReleaseHistory
 
 SEEDS = (0, 1, 2, 3, 4)
 OPERATIONS = 60
@@ -24,12 +25,15 @@ LONG_SEEDS = (6, 22, 28, 29, 38)
 LONG_OPERATIONS = 250
 CLOSURE_SEEDS = (0, 1)
 CLOSURE_STEPS = 24
+RELEASE_SEEDS = (0, 1, 2)
+RELEASE_STEPS = 34
 
 
 @pytest.fixture(scope="module")
 def coverages(check_once):
     short = [check_once(check_every_operation, GeneratedHistory, seed, OPERATIONS) for seed in SEEDS]
     short += [check_once(check_every_operation, ClosureHistory, seed, CLOSURE_STEPS) for seed in CLOSURE_SEEDS]
+    short += [check_once(check_long_history, ReleaseHistory, seed, RELEASE_STEPS, 1) for seed in RELEASE_SEEDS]
     return short + [check_once(check_long_history, GeneratedHistory, seed, LONG_OPERATIONS) for seed in LONG_SEEDS]
 
 
@@ -46,6 +50,11 @@ def test_a17_snapshots_of_a_long_history_agree_with_its_replay(seed, check_once)
 @pytest.mark.seeds(*CLOSURE_SEEDS)
 def test_a17_all_copies_agree_after_every_change_of_overlapping_closures(seed, check_once):
     check_once(check_every_operation, ClosureHistory, seed, CLOSURE_STEPS)
+
+
+@pytest.mark.seeds(*RELEASE_SEEDS)
+def test_a17_snapshots_agree_after_every_release_and_its_undo(seed, check_once):
+    check_once(check_long_history, ReleaseHistory, seed, RELEASE_STEPS, 1)
 
 
 @pytest.mark.summary

@@ -48,12 +48,13 @@ class Exchange(NamedTuple):
 class Campus:
     """An in-process primary, plus a log reader that replays and audits each batch as `aulario replay` does."""
 
-    def __init__(self, today):
+    def __init__(self, today, format_level=NEWEST_LEVEL):
         self.today, self.time_of_day = today, time()
         self.replay = VerifiedReplay()
         self.history = self.replay.history
         self.exchanges = []
         self._ids = 0
+        self._format_level = format_level
         self._start(
             RoomsMachine(
                 CATALOG,
@@ -63,7 +64,7 @@ class Campus:
                 time_in_zone=lambda zone, _: datetime.combine(self.today, self.time_of_day, zone),
             )
         )
-        self.send(ChangeDirectory("activate", FormatLevelRaised(NEWEST_LEVEL), OPERATOR))
+        self.send(ChangeDirectory("activate", FormatLevelRaised(format_level), OPERATOR))
 
     def send(self, command, is_recorded=True):
         """Execute a command. Return its answer and the number of its event, or 0 if nothing was logged."""
@@ -88,6 +89,7 @@ class Campus:
 
     def _start(self, machine):
         self._driver = Driver(machine)
+        self._driver.format_level = self._format_level
         self._driver.begin_epoch()
 
     def _execute(self, commands):

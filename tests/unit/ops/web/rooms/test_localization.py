@@ -21,6 +21,8 @@ from projections.rooms.commands import (
     OpenTerm,
     PlacementChange,
     ReasonCode,
+    Reinstate,
+    Release,
     SetTermDates,
 )
 from projections.rooms.domain.catalog import Catalog, Room
@@ -174,10 +176,25 @@ def stale_room_list():
     return reply(SpringCampus(), OpenTerm("o", "spring", (Room("A1", "lab", "A", 9),), ANA, replaces=""))
 
 
+def refused_reinstatements():
+    for change in (Correct("c", TERM, ANA, "flood", ("A2",)), OpenTerm("o", TERM, ROOMS[:1], ANA)):
+        driver = allocated()
+        driver.do(Release("hourly", 1, ANA, "mistake"))
+        reinstatement = Reinstate("hourly", 1, ANA, "undo", driver.batches[-1].last_seq)
+        driver.do(change)
+        yield reply(driver, reinstatement)
+
+
+def test_refused_reinstatements_are_translated():
+    closed, removed = (translate_refusal(res.reason, SPANISH) for res in refused_reinstatements())
+    assert closed.startswith("A2 está cerrada") and removed.startswith("A2 se quitó")
+
+
 def test_every_reason_code_is_documented_with_its_values():
     page = (REPOSITORY / "docs/reference/zeromq.md").read_text(encoding="utf-8")
     page += (REPOSITORY / "docs/internals/server-protocol.md").read_text(encoding="utf-8")
     replies = *refused_dates(), *refused_by_other_bookings(), *overtaken_releases(), stale_room_list()
+    replies += tuple(refused_reinstatements())
     reasons = [refusal[1:3] for refusal in REFUSALS] + [(res.reason.code, res.reason.values) for res in replies]
     assert {code for code, _ in reasons} == set(ReasonCode)
     for code, values in reasons:
