@@ -94,7 +94,9 @@ def test_term_that_never_had_the_former_name(campus, is_opened_first):
         rename(campus, YEAR, Oak="Curie")
     history = RequestHistory.of(campus.batches)
     assert find_feed_subject(history, "room", "Oak", ["Summer"]) == "Curie"
-    assert [term.rooms for term in select_feed_sections(history, "room", "Oak")] == [("Curie",), ("Curie",)]
+    for name in ("Oak", "Curie"):
+        rooms = [term.rooms for term in select_feed_sections(history, "room", name)]
+        assert rooms == [("Oak",), ("Oak",), ("Curie",), ("Curie",)]
 
 
 def test_log_follows_a_room_through_terms():
