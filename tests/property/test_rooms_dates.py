@@ -154,7 +154,7 @@ def test_random_histories_are_consistent():
 @pytest.mark.slow
 def test_random_histories_of_running_terms_are_consistent():
     counts = sum((check_history(seed, RunningTermHistory) for seed in SEEDS[:4]), Counter())
-    assert all(counts[kind] for kind in ("Reserved 6", "Denied 6", "Released 2", "Corrected 3", "undone"))
+    assert all(counts[kind] for kind in ("Reserved 6", "Denied 6", "Released 4", "Corrected 3", "undone"))
 
 
 @pytest.mark.prove

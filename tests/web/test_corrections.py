@@ -209,7 +209,7 @@ def test_a_closure_of_two_weeks_is_previewed_shortened_and_undone(site, browse, 
     page.submit()
     assert "excede la capacidad de A2" in page.text("#placed")
     page.goto(undo_closure)
-    assert "No se puede deshacer" in page.text("[role=alert]")
+    assert "Solo se levanta este cierre" in page.text("#undo-notes")
 
     page.goto("/aulas?periodo=2026-9&aula=A1")
     page.click("Reabrir")

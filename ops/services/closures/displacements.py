@@ -74,15 +74,17 @@ class Displacements:
                 yield from (RoomClosing(seq, change.room, change.scope) for seq in seqs)
 
     def times_moved_by_hand(self, booking: Booking, since_seq: int) -> Times:
-        """Return the meetings whose rooms have changed after an event, other than for a closure or a reopening."""
+        """Return the meetings that have left a room after an event, other than for a closure or a reopening.
+
+        Finding a room for a meeting that a closure left without one is no move, so that meeting still returns.
+        """
         times = NEVER
         for seq in booking.revision_seqs:
             if seq > since_seq and seq not in self._closure_seqs:
                 old = booking.at(seq - 1)
                 new = booking.at(seq)
                 lost = subtract_placements(old.placements, new.placements)
-                gained = subtract_placements(new.placements, old.placements)
-                times |= union(each.times for each in (*lost, *gained)) & unchanged_meetings(old.hours, new.hours)
+                times |= union(each.times for each in lost) & unchanged_meetings(old.hours, new.hours)
         return times
 
     @cached_property

@@ -4,7 +4,7 @@ It shares no code with the decisions or the history. Sets of times are those of 
 """
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 
 from projections.rooms import events
 from projections.rooms.audit.checked_calendar import EVERYTHING, times_of, times_of_periods
@@ -25,15 +25,9 @@ class CheckedClosures:
         renamed = {names.get(room, room): each for room, each in self._in_force.items()}
         self._in_force = defaultdict(dict, {room: each for room, each in renamed.items() if room in catalog.kinds})
 
-    def correct(
-        self,
-        seq: int,
-        correction: events.Corrected,
-        catalog: CheckedCatalog,
-        term_days: int,
-        report: Callable[[str], None],
-    ) -> None:
-        """Apply event `seq`. `report` receives the text of each violation."""
+    def correct(self, seq: int, correction: events.Corrected, catalog: CheckedCatalog, term_days: int) -> list[str]:
+        """Apply event `seq`, and return the text of each violation."""
+        problems = []
         scope = EVERYTHING if correction.at is None else times_of_periods(correction.at)
         closed = defaultdict[str, int](int)
         for position in correction.closed:
@@ -48,32 +42,33 @@ class CheckedClosures:
 
         for room, closure_seq, times in _parts(catalog, correction.lifts):
             if times & ~self._in_force[room].get(closure_seq, 0):
-                report(f"closure {closure_seq} of room {room} is lifted at times when it is not in force")
+                problems.append(f"closure {closure_seq} of room {room} is lifted at times when it is not in force")
             else:
                 self._in_force[room][closure_seq] &= ~times
             if times & ~self._closed_times(room) & ~opened.get(room, 0) & term_days:
-                report(f"room {room} stays closed although closure {closure_seq} is lifted")
+                problems.append(f"room {room} stays closed although closure {closure_seq} is lifted")
         for room, times in opened.items():
             for closure_seq, needed_times in self._in_force[room].items():
                 if correction.lifts and needed_times & times & term_days:
-                    report(f"room {room} is reopened although closure {closure_seq} still needs it")
+                    problems.append(f"room {room} is reopened although closure {closure_seq} still needs it")
                 self._in_force[room][closure_seq] &= ~times
 
         restored_rooms = set()
         for room, closure_seq, times in _parts(catalog, correction.restores):
             restored_rooms.add(room)
             if times & ~self._recorded[room].get(closure_seq, 0):
-                report(f"closure {closure_seq} of room {room} is restored at times that it never had")
+                problems.append(f"closure {closure_seq} of room {room} is restored at times that it never had")
             if times & ~self._closed_times(room) & ~closed.get(room, 0):
-                report(f"room {room} stays open although closure {closure_seq} is restored")
+                problems.append(f"room {room} stays open although closure {closure_seq} is restored")
             self._in_force[room][closure_seq] = self._in_force[room].get(closure_seq, 0) | times
         for room, times in closed.items():
             if room not in restored_rooms:
                 self._in_force[room][seq] = self._recorded[room][seq] = times
         if not closed:
-            _check_moves(correction, catalog, report)
+            problems += _find_unrelated_moves(correction, catalog)
         elif correction.vacates and not closed.keys() <= set(_single_rooms(catalog, correction.vacates)):
-            report("a room is closed but not vacated")
+            problems.append("a room is closed but not vacated")
+        return problems
 
     def _closed_times(self, room: str) -> int:
         closed_times = 0
@@ -82,14 +77,14 @@ class CheckedClosures:
         return closed_times
 
 
-def _check_moves(correction: events.Corrected, catalog: CheckedCatalog, report: Callable[[str], None]) -> None:
+def _find_unrelated_moves(correction: events.Corrected, catalog: CheckedCatalog) -> Iterator[str]:
     """Check that an event which claims to empty or to refill rooms moves some section out of them or into them."""
     left = _single_rooms(catalog, (change[2] for change in correction.changes if change[2] is not None))
     entered = _single_rooms(catalog, (change[3] for change in correction.changes if change[3] is not None))
     if correction.vacates and set(left).isdisjoint(_single_rooms(catalog, correction.vacates)):
-        report("no section leaves the rooms that are vacated for a closure")
+        yield "no section leaves the rooms that are vacated for a closure"
     if correction.refills and set(entered).isdisjoint(_single_rooms(catalog, correction.refills)):
-        report("no section enters the rooms that are refilled after a closure")
+        yield "no section enters the rooms that are refilled after a closure"
 
 
 def _parts(catalog: CheckedCatalog, parts: Iterable[events.ClosureNamed]) -> list[tuple[str, int, int]]:

@@ -6,7 +6,6 @@ write model is not repeated here. It reads only committed batches and the result
 
 from collections.abc import Iterable, Mapping, Set
 from copy import copy
-from functools import partial
 from itertools import islice
 from typing import Any, NamedTuple
 
@@ -256,8 +255,8 @@ class RoomsChecker:
                     self._has_dated_events = True
                     self._check_dismissals(term, record)
                 term_days = EVERYTHING if term.dated is None else term.dated.term_days
-                report = partial(self._report_violation, "closure")
-                term.closures.correct(self.seq, record, term.rooms, term_days, report)
+                for problem in term.closures.correct(self.seq, record, term.rooms, term_days):
+                    self._report_violation("closure", problem)
                 if entry.version == 1 and term.dated is None:
                     self._apply_correction(record)
                 else:
