@@ -60,7 +60,8 @@ class ReleaseHistory:
         """The first step is that of an old cluster, and the second finishes its upgrade."""
         self._step_count += 1
         if self._step_count == 1:
-            for weekday, fields in enumerate(OLD_RELEASES):
+            for weekday in range(len(OLD_RELEASES)):
+                fields = OLD_RELEASES[(weekday + self.seed) % len(OLD_RELEASES)]
                 self._send("book", request := self._book(weekday))
                 self._send("release", Release(request.transaction_id, request.faculty_id, OPERATOR, "test", **fields))
         elif self._step_count == 2:
