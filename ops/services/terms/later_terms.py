@@ -13,7 +13,7 @@ from ops.services.terms.term_dates import find_term_calendar
 from projections.rooms.domain.catalog import Catalog, CatalogInvalid
 from projections.rooms.domain.limits import LABELS_MAX
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.term_order import dated_terms, upcoming_terms
+from projections.rooms.queries.term_order import dated_terms, possibly_upcoming_terms
 from projections.rooms.queries.years import open_years
 
 
@@ -59,7 +59,7 @@ def plan_later_terms(
 def _later_terms(history: RequestHistory, config: ClusterConfig, term: str, today: date, first_day: date) -> list[str]:
     """Return the other terms that get the changes, and then the years that have not ended."""
     last_days = {}
-    for name in upcoming_terms(history, config.current_term, today):
+    for name in possibly_upcoming_terms(history, config.current_term, today):
         calendar = history.terms[name].calendar_at(history.seq)
         last_days[name] = calendar.last if calendar else date.max
     names = [name for name in sorted(last_days, key=last_days.__getitem__) if last_days[name] >= first_day]

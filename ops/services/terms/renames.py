@@ -27,7 +27,7 @@ from projections.rooms.domain.catalog import Catalog, CatalogInvalid
 from projections.rooms.domain.name_matching import find_renamed_rooms, normalize_name
 from projections.rooms.domain.years import YEAR_LENGTH
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.term_order import upcoming_terms, upcoming_years
+from projections.rooms.queries.term_order import possibly_upcoming_terms, upcoming_years
 from projections.rooms.queries.years import is_year
 
 
@@ -144,7 +144,8 @@ def _terms_sharing_names(
 ) -> list[RoomsOfTerm]:
     """Return the other terms that must have the same names, because they overlap or a future year could link them."""
     # A year that is opened from today on can overlap any term that has ended within the last 52 weeks.
-    recent = {*upcoming_terms(history, config.current_term, today() - YEAR_LENGTH), *upcoming_years(history, today())}
+    recent = possibly_upcoming_terms(history, config.current_term, today() - YEAR_LENGTH)
+    recent += upcoming_years(history, today())
     found = {term.name: term} | {name: other for name, other in names.terms.items() if name in recent}
     pending = list(found.values())
     while pending:

@@ -42,6 +42,13 @@ def upcoming_terms(history: RequestHistory, current: str, today: date) -> list[s
     return names
 
 
+def possibly_upcoming_terms(history: RequestHistory, current: str, today: date) -> list[str]:
+    """Like `upcoming_terms`, but until the current term is open, nothing shows that a term without dates is older."""
+    if current in history.terms:
+        return upcoming_terms(history, current, today)
+    return [name for name, dates in open_terms(history, current).items() if dates is None or today <= dates.last]
+
+
 def upcoming_years(history: RequestHistory, today: date) -> list[str]:
     """Return those of `open_years` that have not ended."""
     return [name for name, calendar in open_years(history).items() if today <= calendar.last]

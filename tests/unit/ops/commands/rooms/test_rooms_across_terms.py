@@ -95,3 +95,12 @@ def test_the_summer_gains_seats_once_the_earlier_gap_is_over(campus):
     campus.connect("2036-01-14 09:00")
     assert list_rooms("Spring", OAK, "Elm,Main,80,piano").status == 0
     assert elm_in(campus) == (80, ("piano",))
+
+
+def test_a_change_reaches_terms_without_dates_before_the_current_term_is_open():
+    with opened_campus(setup=()) as campus:
+        for term in "AB":
+            assert list_rooms(term, OAK, ELM).status == 0
+        edit = run_command("room", "edit", "Oak", "--name", "Curie", "--seats", 20, "--term", "A", "--yes")
+        assert edit.status == 0
+        assert rooms_by_name(campus.history.terms["B"].catalog)["Curie"].seats == 20
