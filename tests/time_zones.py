@@ -5,7 +5,7 @@ from typing import Final
 
 ZONE_VARIABLE: Final = "AULARIO_TIME_ZONE"
 NO_ZONE: Final = {ZONE_VARIABLE: ""}
-"""The settings of a cluster or command for which nobody has chosen a zone."""
+"""The settings of a cluster or command without a chosen zone."""
 
 
 def with_test_zone(variables: Mapping[str, str]) -> dict[str, str]:

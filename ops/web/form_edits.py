@@ -1,4 +1,4 @@
-"""Find what a user changed in a form that shows a stored record, so that saving it reverts nobody else's change.
+"""Find what a user changed in a form that shows a stored record, so that saving it keeps a colleague's change.
 
 A form carries the values that it showed in hidden fields (the macro `shown_fields`). Comparing them with the submitted
 and the current values gives the user's changes, and the fields that someone else has changed too.

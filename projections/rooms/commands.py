@@ -44,7 +44,7 @@ RULE_VIOLATION: Final = "RULE_VIOLATION"
 """A term's rule forbids the command. The reason is a `DetailedReason` for a `term_rules.RuleViolation`."""
 
 NO_TIME_ZONE: Final = "NO_TIME_ZONE"
-"""The command would give a term dates, and nobody has chosen the cluster's time zone."""
+"""The command would give a term dates, but the cluster has no time zone."""
 
 VALUES_CHANGED: Final = "VALUES_CHANGED"
 """The values that the command would replace are not those that it expects (`decisions.expected_values`)."""

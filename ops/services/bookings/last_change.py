@@ -69,7 +69,7 @@ def _is_own_change(history: RequestHistory, seq: int, actor: str, person: Attrib
     is_for_faculty = history.event_type(seq) in _REQUEST_REMEDIES or _is_part_of_import(history, seq)
     if not (person.name and is_for_faculty) and (summary or steps[0]).actor != actor:
         return False
-    # Unlike a person's answer, an import's question is nobody's change.
+    # Unlike a person's answer, an import's question is not a user's change.
     return not (is_question_event(history, seq) and steps[0].reason == ROW_NOT_APPLIED)
 
 

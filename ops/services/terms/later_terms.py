@@ -78,10 +78,10 @@ def _rooms_in_earlier_gap(
     if year is None:
         return None
     terms = dated_terms(history, config.current_term)
-    start = max(today, year.first)
-    days = (start + timedelta(days=offset) for offset in range((year.last - start).days + 1))
-    gap_days = (day for day in days if not any(day in calendar for calendar in terms.values()))
-    if next(gap_days, date.max) >= first_day:
+    gap_day = max(today, year.first)
+    while running := next((calendar for calendar in terms.values() if gap_day in calendar), None):
+        gap_day = running.last + timedelta(days=1)
+    if gap_day > year.last or gap_day >= first_day:
         return None
     earlier_terms = [term for term, calendar in terms.items() if calendar.last < first_day]
     return history.terms[max(earlier_terms, key=lambda term: terms[term].last, default=name)].catalog

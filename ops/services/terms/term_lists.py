@@ -64,7 +64,7 @@ def plan_later_changes(
 
 
 def _with_own_joined_rooms(history: RequestHistory, other: TermRoomList, own: TermRoomList) -> TermRoomList:
-    """Pass the losses of parts on to the joined rooms that only the other term has, which nobody was asked about."""
+    """Pass the losses of parts on to the joined rooms that only the other term has. The question omits them."""
     changes = propose_joined_changes(history.terms[other.term].catalog, other, losses_only=True)
     own_rooms = rooms_by_name(own.catalog)
     return with_joined_changes(other, [change for change in changes if change.new.id not in own_rooms])

@@ -27,7 +27,7 @@ def plan_time_zone(actor: Actor, name: str) -> CommandPlan[TimeZoneChosen]:
 
 
 def require_known_zone() -> None:
-    """Raise InvalidInput if times are in UTC only because nobody has chosen a zone."""
+    """Raise InvalidInput if times are in UTC only because no zone was chosen."""
     if is_zone_unknown():
         raise InvalidInput("", "time_zone.missing", kind=REFUSED)
 

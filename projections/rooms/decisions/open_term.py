@@ -154,7 +154,7 @@ def _stale_list_error(term: str) -> _ListRefused:
 
 
 def _plan_own_term(state: WriteModel, command: OpenTerm, term: Term, new_list: Catalog) -> _Relisting:
-    # A list that the term already has loses nobody's change, as when two people open the same year.
+    # A list that the term already has reverts no change, as when two people open the same year.
     is_stale = command.replaces not in (None, term.catalog.catalog_id)
     if is_stale and tuple(new_list.current_rooms) != tuple(term.catalog.current_rooms):
         raise _stale_list_error(term.name)

@@ -30,8 +30,9 @@ def find_rename_collision(
         other_users = users_by_room(state, other, other.calendar, sum({1 << room for _, room in merged_rooms}))
         for room, other_room in merged_rooms:
             booked, closed = _booked_and_closed_times(users.get(room, ()))
-            other_times = _booked_and_closed_times(other_users.get(other_room, ()))
-            other_booked, other_closed = (other.calendar.convert_to_calendar(t, term.calendar) for t in other_times)
+            other_booked, other_closed = _booked_and_closed_times(other_users.get(other_room, ()))
+            other_booked = other.calendar.convert_to_calendar(other_booked, term.calendar)
+            other_closed = other.calendar.convert_to_calendar(other_closed, term.calendar)
             # Two closures do not collide.
             if times := (booked & (other_booked | other_closed)) | (closed & other_booked):
                 day = term.calendar.occurrences(times)[0].day

@@ -86,7 +86,7 @@ class DecisionSettings:
     first_unlocked_day: str = ""
     """Set for a request without meeting times in a term whose past is locked."""
     is_zone_unknown: bool = False
-    """Whether local times are in UTC only because nobody has chosen a time zone."""
+    """Whether local times are in UTC only because no time zone was chosen."""
 
     def calendar_of(self, term: str) -> TermCalendar | None:
         return self.calendars.get(term) if self.calendars else None

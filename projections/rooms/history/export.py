@@ -315,7 +315,8 @@ def read_room_differences(body: Mapping[str, Any]) -> list[RoomDifference]:
 
 def _read_room(body: Body) -> Room:
     kept_for = tuple(OwningFaculty(**faculty) for faculty in body.get("kept_for", ()))
-    labels, parts = tuple(body.get("labels", ())), tuple(body.get("parts", ()))
+    labels = tuple(body.get("labels", ()))
+    parts = tuple(body.get("parts", ()))
     return Room(body["id"], body["kind"], body["building"], body["seats"], labels, parts, kept_for)
 
 

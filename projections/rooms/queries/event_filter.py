@@ -107,8 +107,7 @@ class EventFilter:
 
     def room_differences(self, term: TermRoomHistory, seq: int) -> Sequence[RoomDifference]:
         """Return what the room list of event `seq` changed in the matching rooms."""
-        old, new = term.catalog_at(seq - 1), term.catalog_at(seq)
-        differences = compare_catalogs(old, new, term.renames_at(seq))
+        differences = compare_catalogs(term.catalog_at(seq - 1), term.catalog_at(seq), term.renames_at(seq))
         if self.room is None:
             return differences
         old_rooms = self._select_rooms(term, seq - 1, {each.old for each in differences})

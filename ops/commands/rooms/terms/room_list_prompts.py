@@ -17,7 +17,7 @@ from ops.text.translations import get_translations
 
 
 def ask_about_renames(questions: Sequence[RenameQuestion], *, yes: bool) -> list[tuple[str, str]]:
-    """Return the old and new name of each renamed room. Raises OperationError if nobody can be asked."""
+    """Return the old and new name of each renamed room. Raises OperationError without a terminal."""
     likely = [(question.old, question.new) for question in questions]
     if questions and not _can_ask(yes):
         options = " ".join(pasteable_option("--renamed", f"{old}={new}") for old, new in likely)
@@ -55,7 +55,7 @@ def ask_to_keep_joined_rooms(changes: Sequence[RoomRevision], *, yes: bool) -> N
 
 
 def ask_to_change_joined_rooms(changes: Sequence[RoomRevision], *, yes: bool, is_dry_run: bool) -> bool:
-    """Return whether the joined rooms change with their edited part. Raises OperationError if nobody can be asked."""
+    """Return whether the joined rooms change with their edited part. Raises OperationError without a terminal."""
     proposal = _describe_joined_changes(changes)
     if is_dry_run:
         echo(f"note: this assumes --change-joined ({proposal})", err=True)

@@ -280,7 +280,7 @@ def _differences_of_room_list(
     history: RequestHistory, filters: LogFilters, term: str, seq: int
 ) -> Sequence[RoomDifference]:
     """Return everything that a list changed, beginning with the room that the reader has filtered by."""
-    # The filter is built anew, because the history may have changed while the page waited for the event's hash.
+    # The filter is rebuilt, because the history may have changed while the page waited for the event's hash.
     selected = EventFilter(history, room=filters.values["aula"] or None).room_differences(history.terms[term], seq)
     return list(dict.fromkeys((*selected, *EventFilter(history).room_differences(history.terms[term], seq))))
 

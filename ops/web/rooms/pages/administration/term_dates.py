@@ -151,7 +151,8 @@ def build_routes(
         if "edita" in form:
             return await show_dates_form(request, form_values=form)
         translate = translations_for(request)
-        old_calendar, old_zone = map_builder.calendar(term), follower.history.directory.time_zone
+        old_calendar = map_builder.calendar(term)
+        old_zone = follower.history.directory.time_zone
         edit = _read_dates_edit(form, old_calendar)
         if "zona" in form and ("solo_zona" in form or "desde" not in form):
             return await save_zone(request, term, form, edit, old_zone)
