@@ -172,6 +172,13 @@ def overtaken_releases():
         yield primary.machine.decide(restarting_primary.RELEASE._replace(read_seq=1), 0).answer
 
 
+def overtaken_reopening():
+    driver = allocated(rooms=(*ROOMS, Room("L1", "lab", "A", 20)))
+    read_seq = driver.batches[-1].last_seq
+    driver.do(CorrectPlacements("c", TERM, ANA, "flood", closes=("L1",)))
+    return reply(driver, CorrectPlacements("r", TERM, ANA, "dry", reopens=("L1",), read_seq=read_seq))
+
+
 def stale_room_list():
     return reply(SpringCampus(), OpenTerm("o", "spring", (Room("A1", "lab", "A", 9),), ANA, replaces=""))
 
@@ -194,7 +201,7 @@ def test_every_reason_code_is_documented_with_its_values():
     page = (REPOSITORY / "docs/reference/zeromq.md").read_text(encoding="utf-8")
     page += (REPOSITORY / "docs/internals/server-protocol.md").read_text(encoding="utf-8")
     replies = *refused_dates(), *refused_by_other_bookings(), *overtaken_releases(), stale_room_list()
-    replies += tuple(refused_reinstatements())
+    replies += (*refused_reinstatements(), overtaken_reopening())
     reasons = [refusal[1:3] for refusal in REFUSALS] + [(res.reason.code, res.reason.values) for res in replies]
     assert {code for code, _ in reasons} == set(ReasonCode)
     for code, values in reasons:
