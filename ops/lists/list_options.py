@@ -84,6 +84,8 @@ class TermDetails(NamedTuple):
     """The names of the sections that share a booking which someone has chosen to divide."""
     room_records: Mapping[int, Sequence[RoomRecord]] = frozendict()
     """By faculty id, those of this list's bookings or, if it has none, of the faculty's other bookings."""
+    renamed_rooms: Mapping[str, str] = frozendict()
+    """The present name of each renamed room, by its former names."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -119,7 +119,7 @@ def _read_source(
     left_out: Sequence[SkippedRow] = ()
     times_parser = RowTimesParser(table, options.first_day, options.duration, options.details.calendar)
     has_dates = has_hours and (times_parser.has_dates or bool(table.column_indexes(WEEKS)))
-    room_finder = RoomFinder(options.details.catalog)
+    room_finder = RoomFinder(options.details)
     weeks_parser = RowWeeksParser(table, options, times_parser)
     builder = RequestBuilder(table, options, room_finder, row_parser, weeks_parser, has_dates=has_dates)
     rows = rows_that_need_rooms(table, room_finder, row_parser.notes)

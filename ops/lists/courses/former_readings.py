@@ -76,7 +76,7 @@ def _read_former_sections(table: DetectedTable, options: ListOptions) -> Iterato
     row_parser = RequestRowParser(table, options.faculties, options.faculty_id, options.details.timed_programs)
     times_parser = RowTimesParser(table, options.first_day, options.duration, options.details.calendar)
     weeks_parser = FormerWeeksParser(table, options, times_parser)
-    room_finder = RoomFinder(options.details.catalog)
+    room_finder = RoomFinder(options.details)
     builder = RequestBuilder(table, options, room_finder, row_parser, weeks_parser, has_dates=True)
     rows = rows_that_need_rooms(table, room_finder, row_parser.notes)
     try:

@@ -1,29 +1,26 @@
 """Look up the rooms that a list names for its sections, in one column or as a building and a room."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from functools import cache
 
 from ops.lists.files.tables import Row
+from ops.lists.list_options import TermDetails
 from ops.lists.rooms import NO_BUILDING, prefix_with_building
 from ops.lists.tables.cells import is_placeholder, split_labels
 from ops.lists.tables.columns import cell_at
 from ops.words import words_in
-from projections.rooms.domain.catalog import Catalog, Room
+from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.name_matching import normalize_name
 
 
 class RoomFinder:
-    """Find a term's rooms by the names that a list has for them."""
+    """Find a term's rooms by the names that a list has for them, which may predate a rename."""
 
-    def __init__(self, catalog: Catalog | None) -> None:
-        rooms = catalog.rooms if catalog else ()
-        names = [(prefix_with_building(room.building, room.id), room) for room in rooms]
-        names += [(room.id, room) for room in rooms]
-        self._rooms_by_spelling = {normalize_name(name): room for name, room in names}
-        self._rooms_by_words: dict[tuple[str, ...], Room | None] = {}
-        for name, room in names:
-            if self._rooms_by_words.setdefault(words := tuple(words_in(name)), room) != room:
-                self._rooms_by_words[words] = None  # `1.10` and `1-10` are different rooms
+    def __init__(self, details: TermDetails) -> None:
+        rooms = details.catalog.rooms if details.catalog else ()
+        rooms_by_id = {room.id: room for room in rooms}
+        self._present_names = _RoomSpellings(rooms_by_id.items())
+        self._former_names = _RoomSpellings((old, rooms_by_id[new]) for old, new in details.renamed_rooms.items())
         self._normalized_building_names = {normalize_name(room.building) for room in rooms}
         self.rooms_in = cache(self._find_rooms_in_cell)
 
@@ -61,4 +58,20 @@ class RoomFinder:
         return normalize_name(name) in self._normalized_building_names
 
     def _find_exact(self, name: str) -> Room | None:
+        return self._present_names.find(name) or self._former_names.find(name)
+
+
+class _RoomSpellings:
+    """Rooms by name, in any spelling, and with or without their building."""
+
+    def __init__(self, named_rooms: Iterable[tuple[str, Room]]) -> None:
+        plain_names = list(named_rooms)
+        names = [(prefix_with_building(room.building, name), room) for name, room in plain_names] + plain_names
+        self._rooms_by_spelling = {normalize_name(name): room for name, room in names}
+        self._rooms_by_words: dict[tuple[str, ...], Room | None] = {}
+        for name, room in names:
+            if self._rooms_by_words.setdefault(words := tuple(words_in(name)), room) != room:
+                self._rooms_by_words[words] = None  # `1.10` and `1-10` are different rooms
+
+    def find(self, name: str) -> Room | None:
         return self._rooms_by_spelling.get(normalize_name(name)) or self._rooms_by_words.get(tuple(words_in(name)))

@@ -20,6 +20,7 @@ from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CONFIRMED, DENIED, RELEASED
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.queries.room_lookup import find_former_names
 
 RoomsByLine: TypeAlias = dict[int, tuple[str, ...]]
 
@@ -89,12 +90,13 @@ def _is_booked_whole(requirements: Requirements, named_rooms: set[str], booking:
 def read_booked_sections(history: RequestHistory, term: str) -> BookedSections:
     """Return a term's bookings with meeting times, for `should_divide`."""
     sections = defaultdict[Hashable, list[BookedSection]](list)
+    renamed_rooms = find_former_names(history, term)
     for booking in _current_requests(history, term):
         if not booking.requirements.hours:
             continue
         origin = booking.origin or Origin.of(booking.requirements)
         times = _times_in_whole_weeks(origin.times)
-        section = BookedSection(times, is_short_event(origin.times), _named_rooms(booking, origin))
+        section = BookedSection(times, is_short_event(origin.times), _named_rooms(booking, origin, renamed_rooms))
         name, *further_names = booking.registered_names
         for key in _lookup_keys(booking.faculty_id, (origin.name or name, *further_names), origin):
             sections[key].append(section)
@@ -111,11 +113,11 @@ def _current_requests(history: RequestHistory, term: str) -> list[Booking]:
     return [booking for booking in bookings if booking.state == CONFIRMED or booking.answered_seq not in superseded]
 
 
-def _named_rooms(booking: Booking, origin: Origin) -> frozenset[str] | None:
+def _named_rooms(booking: Booking, origin: Origin, renamed_rooms: Mapping[str, str]) -> frozenset[str] | None:
     if origin.room:
-        return frozenset([origin.room])
+        return frozenset([renamed_rooms.get(origin.room, origin.room)])
     # Several rooms are recorded only as the first request's preferences, of which it has a limited number.
-    preferences = booking.requirements.wishes
+    preferences = [renamed_rooms.get(label, label) for label in booking.requirements.wishes]
     if not booking.requirements.has_list_row or len(preferences) == LABELS_ASKED_MAX:
         return None
     # If it has none, an earlier list may still have named rooms. That doubt matters only if there is a move to lose.

@@ -191,7 +191,7 @@ def _plan_and_send(
         _require_final_results(submission)
     report = ImportReport(job.parsed_file, preview, get_translations("en"), submission)
     warning = None if doubt is None else str(job.refuse(doubt))
-    parsed_list = _with_room_notes(sections.rows, parsed_list, report, RoomFinder(reader.details.catalog))
+    parsed_list = _with_room_notes(sections.rows, parsed_list, report, RoomFinder(reader.details))
     return build_import_result(sections.rows, parsed_list, report, preview, receipts, submission, warning)
 
 

@@ -149,7 +149,7 @@ def parse_section_list(
     options = ListOptions(term, faculties, details=details, week_numbers=week_numbers, dividing_rooms={})
     # Only a first reading shows which rows make one request, after cross-listed sections are combined.
     whole = _parse_list(rows, options)
-    divisions = list(_find_room_divisions(rows, whole.parsed_file, RoomFinder(details.catalog)))
+    divisions = list(_find_room_divisions(rows, whole.parsed_file, RoomFinder(details)))
     bookings = read_bookings() if divisions else {}
     dividing_rooms: RoomsByLine = {}
     for request, division in divisions:
@@ -216,7 +216,7 @@ def _parse_list(rows: Sequence[Section], options: ListOptions) -> ParsedList:
     requests = []
     list_fields = frozenset(_fields_used_in_list(rows))
     detail_notes = Diagnostics()
-    room_finder = RoomFinder(details.catalog)
+    room_finder = RoomFinder(details)
     for request in parsed_file.requests:
         own_rows = {
             source.line - 1: rows[source.line - 1] for source in parsed_file.source_rows[request.transaction_id]

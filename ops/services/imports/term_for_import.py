@@ -43,6 +43,7 @@ from projections.rooms.planning.matching.row_instructors import RowInstructors
 from projections.rooms.planning.preview_results import ListPreview
 from projections.rooms.planning.term_bookings import ImportHistory
 from projections.rooms.queries.pending_decisions import open_denials
+from projections.rooms.queries.room_lookup import find_former_names
 from projections.rooms.queries.undo import state_in_current_term
 
 _IMPORT_REASONS: Final = ROW_CHANGED, ROW_MISSING, HOURS_CHANGED, IMPORT_UNDONE
@@ -107,6 +108,7 @@ def term_details(
     parts = {section: list(starmap(_booked_part, pairs)) for section, pairs in origins.items() if len(pairs) > 1}
     calendar = history.terms[term].calendar_at(history.seq)
     catalog = history.terms[term].catalog
+    renamed_rooms = find_former_names(history, term)
     return TermDetails(
         calendar,
         catalog,
@@ -119,11 +121,12 @@ def term_details(
         frozenset(sections),
         frozenset(listed_sections),
         frozenset(booked_faculty_ids),
-        booked_rooms=find_booked_rooms(requests),
+        booked_rooms=find_booked_rooms(requests, renamed_rooms),
         room_records=find_room_records(requests, list_name),
         stored_names=frozenset(chain(sections, _further_names(history, term, requests))),
         other_lists=dict(other_lists),
         sections_to_divide=frozenset(sections_to_divide),
+        renamed_rooms=renamed_rooms,
     )
 
 
@@ -292,6 +295,7 @@ def read_import_history(history: RequestHistory, term: str) -> ImportHistory:
         released_meetings=unseated.released,
         requested_rooms=read_requested_rooms(history, term),
         reassigned={booking.answered_seq: reassigned_dates(booking) for booking in revised},
+        renamed_rooms=find_former_names(history, term),
     )
 
 

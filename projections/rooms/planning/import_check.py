@@ -121,7 +121,8 @@ class ImportCheck:
         """Return the sections that the dry run has harmed. `sent_keys` has the request that serves each row."""
         keys = {booking.key for bookings in self._before.values() for booking in bookings}
         keys.update(sent_keys[index] for section in self._before for index in self._indexes[section])
-        current = {booking.key: booking for booking in self._read(self._find_outcomes(keys), ImportHistory())}
+        history = ImportHistory(renamed_rooms=self._history.renamed_rooms)
+        current = {booking.key: booking for booking in self._read(self._find_outcomes(keys), history)}
         free_after = self._free_before and FreeRooms(self._term)
         stopped = {}
         for section, before in self._before.items():

@@ -65,6 +65,7 @@ class ImportHistory(NamedTuple):
     - `released_meetings`: the meetings whose room a person has released. An import leaves them without one
     - `requested_rooms`: the positions of the rooms that a person asked for by name when booking
     - `last_states`: how the bookings that an import released as missing were before, unless they cannot have had edits
+    - `renamed_rooms`: the present name of each renamed room, by the former names that origins and rows may have
     """
 
     withdrawn: Collection[int] = frozenset()
@@ -85,6 +86,7 @@ class ImportHistory(NamedTuple):
     released_meetings: MeetingsByBooking = frozendict()
     requested_rooms: Mapping[int, Collection[int]] = frozendict()
     reassigned: Mapping[int, Collection[Occurrence]] = frozendict()
+    renamed_rooms: Mapping[str, str] = frozendict()
 
 
 class SupersededAllocation(NamedTuple):
@@ -277,6 +279,8 @@ def _build_bookings(
         if request.is_spread:
             outcome = outcome._replace(fit=headcount_as_seats(outcome.fit))
         if (origin := Origin.from_stored(outcome.fit.origin)) is not None:
+            if origin.room in history.renamed_rooms:  # otherwise its row would seem to name another room
+                origin = origin._replace(room=history.renamed_rooms[origin.room])
             names = (origin.name, *original.also) if origin.name else request.names
             bookings.append(TermBooking(request, outcome, names, origin, is_imported=True, has_origin=True))
             bookings[-1].is_moved_by_hand = outcome.seq in history.moved

@@ -44,6 +44,8 @@ class RowPreparer:
         self._history = history
         self._withdrawn_seqs = history.withdrawn
         self._rooms_by_label = catalog_index(term.catalog).labelled
+        new_names = {normalize_name(old): new for old, new in history.renamed_rooms.items()}
+        self._renamed_rooms = {old: new for old, new in new_names.items() if old not in self._rooms_by_label}
         self.retried: dict[int, PreviewRow] = {}
 
     def prepare(self, index: int, comparison: RowComparison) -> PreviewRow:
@@ -192,7 +194,7 @@ class RowPreparer:
         request = self._dry_run.with_unused_id(row.wish)
         calendar = self._term.calendar
         since = self._dry_run.since
-        requirements = request.requirements
+        requirements = self._with_present_names(request.requirements)
         missing_labels = [label for label in requirements.wishes if normalize_name(label) not in self._rooms_by_label]
         if missing_labels or requirements.wishes[LABELS_ASKED_MAX:]:
             preferences = [label for label in requirements.wishes if label not in missing_labels]
@@ -209,6 +211,13 @@ class RowPreparer:
             requirements = requirements._replace(since=since)
         request = _with_dates(request, requirements, calendar)
         return row._replace(wish=request, is_known=self._dry_run.is_held(request), gone=missing_labels)
+
+    def _with_present_names(self, requirements: Requirements) -> Requirements:
+        """Let a preference for a renamed room follow it, unless the former name is also a feature or a building."""
+        if not self._renamed_rooms:
+            return requirements
+        wishes = (self._renamed_rooms.get(normalize_name(label), label) for label in requirements.wishes)
+        return requirements._replace(wishes=tuple(dict.fromkeys(wishes)))
 
 
 def _is_limited_to_dates(requirements: Requirements) -> bool:
