@@ -11,17 +11,22 @@ from ops.services.terms.room_names import find_evident_renames, rooms_only_in
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.name_matching import find_renamed_buildings, find_renamed_rooms, normalize_name
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.room_lookup import find_former_names
 
 _ALTERNATIVES_MAX: Final = 10
 _NUMBERS: Final = re.compile(r"\d+")
 
 
 class RenameQuestion(NamedTuple):
-    """A removed and an added room that may be one. `alternatives` pair either of them with another room."""
+    """A removed and an added room that may be one. `alternatives` pair either of them with another room.
+
+    With `is_former_name`, the removed room once had the added one's name, so the list may be outdated.
+    """
 
     old: str
     new: str
     alternatives: Sequence[tuple[str, str]]
+    is_former_name: bool = False
 
     @property
     def choices(self) -> list[tuple[str, str]]:
@@ -44,6 +49,10 @@ def find_rename_questions(history: RequestHistory, rooms: TermRoomList) -> list[
     added = [room for room in rooms_only_in(rooms.catalog, term.catalog) if room.id not in known_names]
 
     pairing = _Pairing(removed, added)
+    # The log goes before any resemblance, or an outdated list would offer two similar rooms each other's names.
+    present_names = find_former_names(history, rooms.term)
+    for former_name, present_name in present_names.items():
+        pairing.add(present_name, former_name)
     for rename in find_evident_renames(term.catalog, rooms.catalog):
         pairing.add(rename.room.id, rename.new_name)
     pairing.match(lambda room: (*_place_of(room), _numbers_of(room)))
@@ -56,7 +65,8 @@ def find_rename_questions(history: RequestHistory, rooms: TermRoomList) -> list[
     pairing.match(lambda room: (room.kind, room.seats))
     if len(pairing.removed) == len(pairing.added) == 1:
         pairing.match(lambda room: room.kind)
-    return _with_alternatives(pairing.pairs, removed, added)
+    questions = _with_alternatives(pairing.pairs, removed, added)
+    return [each._replace(is_former_name=present_names.get(each.new) == each.old) for each in questions]
 
 
 class _Pairing:

@@ -221,3 +221,11 @@ def test_list_must_confirm_a_joined_room_that_keeps_what_its_part_loses(campus, 
 @pytest.mark.parametrize("rows", [{"Oak": "40,pc;piano"}, {"Oak": "12,", "Oak+Elm": "45,"}])
 def test_list_needs_no_confirmation_for_gains_or_a_corrected_joined_room(campus, rows):
     succeed(list_rooms("T", **rows))
+
+
+def test_outdated_list_offers_each_room_its_own_former_name(campus):
+    succeed(edit("Ash", "--name", "Curie", "--seats", 30))
+    succeed(edit("Elm", "--name", "Noether", "--seats", 80, "--keep-joined"))
+    refusal = refusal_of(campus, list_rooms, "T")
+    assert "--renamed Curie=Ash" in refusal
+    assert "--renamed Noether=Elm" in refusal
