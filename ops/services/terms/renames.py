@@ -165,7 +165,8 @@ def with_present_names(history: RequestHistory, config: ClusterConfig, rooms: Te
         return unchanged
     names = RoomNames.of(history)
     other_terms = _terms_sharing_names(history, config, names, RoomsOfTerm(rooms.term, rooms.catalog, None))
-    names_in_use = {name for term in other_terms for name in rooms_by_name(term.catalog)}
+    catalogs = [term.catalog for term in other_terms] or _last_closed_catalogs(history)
+    names_in_use = {name for catalog in catalogs for name in rooms_by_name(catalog)}
     latest_names: dict[tuple[str, str], str] = {}
     for room, new_name in reversed(names.renames):
         latest_names.setdefault((room.building, room.id), latest_names.get((room.building, new_name), new_name))
@@ -177,6 +178,13 @@ def with_present_names(history: RequestHistory, config: ClusterConfig, rooms: Te
         if new_name in free_names and room.id not in names_in_use and room.id not in intended_names:
             new_names[room.id] = new_name
     return rename_rooms(history, rooms, new_names) if new_names else unchanged
+
+
+def _last_closed_catalogs(history: RequestHistory) -> list[Catalog]:
+    """Return the list of the term that was closed last, if any. It has the latest names while no term is open."""
+    terms = list(history.terms.values())  # a copy, because another thread may apply an event
+    catalogs = {term.closed_seq: term.catalog for term in terms if term.closed_seq and not term.catalog.is_sample}
+    return [catalogs[max(catalogs)]] if catalogs else []
 
 
 def rename_rooms(history: RequestHistory, rooms: TermRoomList, new_names: Mapping[str, str]) -> TermRoomList:

@@ -229,3 +229,11 @@ def test_outdated_list_offers_each_room_its_own_former_name(campus):
     refusal = refusal_of(campus, list_rooms, "T")
     assert "--renamed Curie=Ash" in refusal
     assert "--renamed Noether=Elm" in refusal
+
+
+def test_term_that_is_opened_after_all_others_were_closed_gets_the_name(campus):
+    succeed(run_command("term", "close", "Spring", "--yes"))
+    succeed(edit("Ash", "--name", "Curie"))
+    succeed(run_command("term", "close", "T", "--yes"))
+    succeed(list_rooms("Fall"))
+    assert rooms_named(campus, "Curie") == {"T": (80,), "Fall": (80,)}
