@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 from ops.services.terms.room_names import rooms_by_name
+from ops.web.views.booking_advice import prefilled_form_url
 from projections.rooms.audit.checker import check_rooms
 from tests.laws.campus import opened_campus, run_command
 
@@ -237,3 +238,10 @@ def test_term_that_is_opened_after_all_others_were_closed_gets_the_name(campus):
     succeed(run_command("term", "close", "T", "--yes"))
     succeed(list_rooms("Fall"))
     assert rooms_named(campus, "Curie") == {"T": (80,), "Fall": (80,)}
+
+
+def test_form_that_repeats_a_request_has_the_new_name(campus):
+    succeed(request("Talk", "Ash", "Mo 8-10", "--prefer", "Ash"))
+    succeed(edit("Ash", "--name", "Curie"))
+    [talk] = campus.history.bookings("T")
+    assert "necesita=Curie&prefiere=Curie" in prefilled_form_url(talk, talk.requirements)
