@@ -176,14 +176,16 @@ def limited_closures(
 
 
 def closure_updates(history: RequestHistory, term: str, seq: int) -> Iterator[ClosureUpdate]:
-    """Yield what event `seq` closed and reopened."""
+    """Yield what event `seq` closed and reopened. A closure counts even where another already covered it."""
     term_history = history.terms[term]
+    scopes = {each.room: each.scope for each in term_history.closure_changes if each.seq == seq and each.closes}
     old_closures = term_history.closures_at(seq - 1)
     new_closures = term_history.closures_at(seq)
     for room in sorted(old_closures.keys() | new_closures.keys()):
         old_times = old_closures.get(room, NEVER)
         new_times = new_closures.get(room, NEVER)
-        for is_closing, times in ((True, new_times - old_times), (False, old_times - new_times)):
+        closed_times = (new_times - old_times) | (new_times & scopes.get(room, NEVER))
+        for is_closing, times in ((True, closed_times), (False, old_times - new_times)):
             if times:
                 yield ClosureUpdate(
                     term_history.latest_id(room, seq), is_closing, DatedTimes(times, (), term_history.calendar_at(seq))

@@ -8,11 +8,14 @@ import pytest
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.correct import TermCorrection, plan_correction
 from ops.services.days import DayRange
+from ops.text.placements import closure_updates_in_words
+from ops.text.translations import get_translations
 from projections.rooms.audit.checker import check_rooms
 from projections.rooms.commands import OpenTerm, ReasonCode
 from projections.rooms.directory.format_levels import SIXTH_LEVEL
 from projections.rooms.queries.availability import Availability
 from projections.rooms.queries.placements import PlacementQuery
+from projections.rooms.queries.request_schedules import closure_updates
 from tests.laws.campus import TERM, opened_campus, run_command
 from tests.replay.closure_operations import ACTOR
 from tests.unit.rooms.driver import Driver
@@ -195,3 +198,9 @@ def test_during_an_upgrade_a_closure_within_another_survives_without_the_new_for
         reopen("--closure", painting)
         assert (closed_mondays(campus), rooms_of_algebra(campus)) == ([8], ["Oak", "Elm", "Oak", "Oak"])
         assert check_rooms(campus.driver.batches) == []
+
+
+def test_log_names_the_room_and_dates_of_a_closure_within_another(campus):
+    close(campus, "10-01", "10-26", "painting")
+    [update] = closure_updates(campus.history, TERM, close(campus, "10-08", "10-12", "asbestos"))
+    assert list(closure_updates_in_words([update], get_translations("en"))) == ["Oak is closed: October 8 to 12"]
