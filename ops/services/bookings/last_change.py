@@ -19,7 +19,7 @@ _REQUEST_REMEDIES: Final = {
 }
 _TERM_REMEDIES: Final = {
     "TermOpened": "opened term {name}; close it with `aulario term close` instead",
-    "TermRelisted": "changed the rooms of term {name}; send the former list with `aulario term open` instead",
+    "TermRelisted": "changed the rooms of term {name}; use `aulario room edit` or `aulario term open` instead",
     "TermDated": "changed the dates of term {name}; set the former dates with `aulario term dates` instead",
     "TermRulesSet": "changed the rules of term {name}; set the former rules with `aulario term rules` instead",
     "TermClosed": "closed term {name}; open a new term instead",
