@@ -23,7 +23,6 @@ from projections.rooms.history.columns import CONFIRMED, DENIED
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.pending_decisions import denial_replaced_by, replacement_of
 from projections.rooms.queries.request_schedules import Schedule
-from projections.rooms.queries.room_lookup import find_former_names
 from projections.rooms.queries.shortfalls import Remedy, RemedyKind
 
 
@@ -113,9 +112,8 @@ def prefilled_form_url(booking: Booking, requirements: Requirements) -> str:
         params |= {"salones": "", "laboratorios": "", "repartir": "1"}
     seats, needs, wishes, hours, group, weeks, *_ = requirements
     # The request may name a room that has been renamed since.
-    present_names = find_former_names(booking.history, booking.term.name)
     for field, labels in (("necesita", needs), ("prefiere", wishes)):
-        params[field] = ", ".join(present_names.get(label, label) for label in labels)
+        params[field] = ", ".join(booking.term.find_latest_id(label) or label for label in labels)
     params["puestos"] = seats or ""
     params |= {"cuando": ", ".join(hour_texts(hours)), "semanas": ", ".join(week_texts(weeks)), "grupo": group}
     params |= {"tambien": "\t".join(requirements.also), "desde": requirements.first, "hasta": requirements.last}
