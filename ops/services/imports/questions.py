@@ -20,7 +20,14 @@ from projections.rooms.domain.headcount import headcount_as_seats
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import ALWAYS, Times
-from projections.rooms.domain.questions import DIFFERENT_INSTRUCTORS, KEEP_MINE, USE_LIST, Question, with_question
+from projections.rooms.domain.questions import (
+    DIFFERENT_INSTRUCTORS,
+    KEEP_MINE,
+    USE_LIST,
+    Question,
+    with_present_rooms,
+    with_question,
+)
 from projections.rooms.domain.requested_dates import times_by_enrollment
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.columns import CONFIRMED
@@ -84,7 +91,13 @@ def _current_question(booking: Booking, now: Moment) -> Question | None:
         return None
     if booking.cancelled_seq or are_meetings_over(booking.hours, booking.calendar, now):
         return None
-    return Question.of(booking.origin)
+    return question_of(booking)
+
+
+def question_of(booking: Booking) -> Question | None:
+    """Return a booking's question, answered or not, with the present names of its rooms."""
+    origin = booking.origin
+    return Question.of(origin and with_present_rooms(origin, booking.term.find_latest_id))
 
 
 def can_use_list(question: Question) -> bool:

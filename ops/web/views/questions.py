@@ -18,13 +18,13 @@ from ops.services.imports.questions import (
     is_answer,
     may_see_question,
     open_questions,
+    question_of,
 )
 from ops.text.translations import Translations
 from ops.web.server import translations_for
 from ops.web.sessions import signed_in_user
 from ops.web.views.links import request_url, undo_url
 from ops.web.views.paging import Page, select_page
-from projections.rooms.domain.questions import Question
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.matching.comparison_results import Conflict
@@ -142,7 +142,7 @@ def _waiting_in_words(history: RequestHistory, booking: Booking, translate: Tran
 
 
 def _answer_in_words(history: RequestHistory, booking: Booking, translate: Translations) -> str:
-    question = Question.of(booking.origin)
+    question = question_of(booking)
     if question is None:
         return translate("questions.applied", name=booking.name)
     if awaits_import(booking):

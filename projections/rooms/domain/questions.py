@@ -1,10 +1,10 @@
 """The question that an import leaves in a booking's origin if it cannot apply the booking's row."""
 
 import json
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from typing import Final, NamedTuple
 
-from projections.rooms.domain.origin import ANSWER, PERSONAL_DIGESTS, QUESTION, Origin
+from projections.rooms.domain.origin import ANSWER, PERSONAL_DIGESTS, QUESTION, Origin, short_digest
 from projections.rooms.domain.requirements import NamedTexts
 
 KEEP_MINE, USE_LIST = "mine", "list"
@@ -14,6 +14,8 @@ NO_FREE_ROOM: Final = "no_room"
 
 DIFFERENT_INSTRUCTORS: Final = "different_instructors"
 """The cause of the question whether a combined class is to be divided. Every other cause is a `Conflict`."""
+
+ROOM_FIELD: Final = "room"
 
 WHOLE_ROWS: Final = "whole_rows"
 """The only field of a question about rows that cannot be merged field by field. It has a digest of each row."""
@@ -118,6 +120,27 @@ class Question(NamedTuple):
 
 def with_question(origin: Origin, question: Question | None) -> Origin:
     return origin._replace(question=question.to_stored() if question else ())
+
+
+def value_digest(value: object) -> str:
+    """Return the digest under which a question stores the list's value of a field."""
+    return short_digest(repr(value))
+
+
+def with_present_rooms(origin: Origin, present_name: Callable[[str], str | None]) -> Origin:
+    """Give the rooms of a row and of its question their present names, so that a rename is no change of the row."""
+    if origin.room and (name := present_name(origin.room)):
+        origin = origin._replace(room=name)
+    question = Question.of(origin)
+    if question is None:
+        return origin
+    listed = tuple(with_present_rooms(row, present_name) for row in question.listed)
+    if listed == question.listed:
+        return origin
+    digests = dict(question.digests)
+    if digests.get(ROOM_FIELD) == value_digest(question.listed[0].room):
+        digests[ROOM_FIELD] = value_digest(listed[0].room)
+    return with_question(origin, question._replace(listed=listed, digests=tuple(digests.items())))
 
 
 def _named_texts(values: dict[str, object]) -> NamedTexts:

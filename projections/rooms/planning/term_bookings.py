@@ -12,6 +12,7 @@ from projections.rooms.domain.headcount import headcount_as_seats
 from projections.rooms.domain.meeting_times import Hours, is_weekly
 from projections.rooms.domain.origin import KEPT_LATER, Origin
 from projections.rooms.domain.periods import NEVER, Times, union
+from projections.rooms.domain.questions import with_present_rooms
 from projections.rooms.domain.requirements import Requirements, display_name, shown_program
 from projections.rooms.domain.term_calendar import Occurrence, times_within_term
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
@@ -279,8 +280,8 @@ def _build_bookings(
         if request.is_spread:
             outcome = outcome._replace(fit=headcount_as_seats(outcome.fit))
         if (origin := Origin.from_stored(outcome.fit.origin)) is not None:
-            if origin.room in history.renamed_rooms:  # otherwise its row would seem to name another room
-                origin = origin._replace(room=history.renamed_rooms[origin.room])
+            if history.renamed_rooms:
+                origin = with_present_rooms(origin, history.renamed_rooms.get)
             names = (origin.name, *original.also) if origin.name else request.names
             bookings.append(TermBooking(request, outcome, names, origin, is_imported=True, has_origin=True))
             bookings[-1].is_moved_by_hand = outcome.seq in history.moved

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from projections.rooms.domain.origin import Origin, short_digest
-from projections.rooms.domain.questions import KEEP_MINE, USE_LIST, Question
+from projections.rooms.domain.questions import KEEP_MINE, USE_LIST, Question, value_digest
 from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.planning.matching.comparison_results import Conflict
 from projections.rooms.planning.matching.list_row import ListRow
@@ -137,7 +137,7 @@ def listed_values(row: ListRow) -> Origin:
 def field_digest(field: str, values: Origin) -> str:
     """Return a digest of one of a row's or a booking's values. It is never empty."""
     if field.startswith(DETAILS):
-        return short_digest(repr(dict(values.details).get(field.removeprefix(DETAILS))))
+        return value_digest(dict(values.details).get(field.removeprefix(DETAILS)))
     times = values.times
     texts = {
         SEATS: values.seats,
@@ -149,7 +149,7 @@ def field_digest(field: str, values: Origin) -> str:
         SECTIONS: values.name,
         ACCOUNTS: values.accounts,
     }
-    return short_digest(repr(texts.get(field)))
+    return value_digest(texts.get(field))
 
 
 def is_personal_field(field: str) -> bool:

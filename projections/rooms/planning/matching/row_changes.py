@@ -12,6 +12,7 @@ from projections.rooms.domain.enrollments import meeting_days
 from projections.rooms.domain.meeting_times import hours_overlap, is_weekly
 from projections.rooms.domain.origin import Origin, stated_times
 from projections.rooms.domain.periods import Times
+from projections.rooms.domain.questions import ROOM_FIELD
 from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
 from projections.rooms.planning.matching.list_row import ListRow
 from projections.rooms.planning.matching.meeting_edits import (
@@ -32,7 +33,7 @@ from projections.rooms.state.term import Term
 SEATS, HOURS, DATES, ROOMS, NEEDS = "seats", "hours", "dates", "rooms", "needs"
 FACULTY: Final = "faculty"
 ACCOUNTS: Final = "accounts"
-ROOM: Final = "room"
+ROOM: Final = ROOM_FIELD
 """The room that a row names. `ROOMS` is its numbers of classrooms and labs."""
 
 SECTIONS: Final = "sections"

@@ -19,15 +19,15 @@ def campus():
         yield campus
 
 
-def run(*words):
+def run(*words, status=0):
     outcome = run_command(*words)
-    assert outcome.status == 0, outcome
+    assert outcome.status == status, outcome
     return outcome
 
 
-def import_rows(*rows, room="Large", column="Room"):
+def import_rows(*rows, room="Large", column="Room", status=0):
     Path("courses.csv").write_text("\n".join([f"Course,Section,Students,Hours,{column}", *rows]).format(room=room))
-    run("import", "courses.csv", "--faculty", 1, "--release-missing", "--yes")
+    run("import", "courses.csv", "--faculty", 1, "--release-missing", "--yes", status=status)
 
 
 def rename():
@@ -75,4 +75,26 @@ def test_displaced_class_waits_for_its_room_and_returns(campus, name):
     assert booked_rooms(campus) == ["Curie", "Small"]
     run("room", "reopen", "Curie", "--no-return", "--reason", "dry")
     import_rows(ALGEBRA, room=name)
+    assert booked_rooms(campus) == ["Curie"]
+
+
+@pytest.fixture
+def question(campus):
+    """The list names Large for a class that was moved by hand to Small."""
+    import_rows(ALGEBRA, room="Medium")
+    run("room", "move", "Medium", "Small", "--reason", "by hand")
+    import_rows(ALGEBRA, status=1)
+
+
+@EITHER_NAME
+def test_answer_outlasts_the_rename(campus, question, name):
+    run("settle", "Algebra 01", "--keep-mine")
+    rename()
+    import_rows(ALGEBRA, room=name)
+    assert booked_rooms(campus) == ["Small"]
+
+
+def test_open_question_can_give_the_class_the_renamed_room(campus, question):
+    rename()
+    run("settle", "Algebra 01", "--use-list")
     assert booked_rooms(campus) == ["Curie"]
