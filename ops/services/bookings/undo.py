@@ -36,6 +36,9 @@ def plan_undo(
         return plan
     if command.concerns_closures and returns_to_closed_room(history, command) and (plan := lift_closure()):
         return plan
+    # A closure within another moves nothing, but may be the last to keep the other's meetings out of the room.
+    if command.concerns_closures and not command.changes and (plan := lift_closure()) and plan.command.changes:
+        return plan
     return CommandPlan(command._replace(read_seq=empty.read_seq), role)
 
 

@@ -204,3 +204,9 @@ def test_log_names_the_room_and_dates_of_a_closure_within_another(campus):
     close(campus, "10-01", "10-26", "painting")
     [update] = closure_updates(campus.history, TERM, close(campus, "10-08", "10-12", "asbestos"))
     assert list(closure_updates_in_words([update], get_translations("en"))) == ["Oak is closed: October 8 to 12"]
+
+
+def test_undoing_the_last_closure_returns_the_meetings_that_it_kept_away(campus, painting, asbestos):
+    run("room", "undo", painting, *REASON)
+    run("room", "undo", asbestos, *REASON)
+    assert (closed_mondays(campus), rooms_of_algebra(campus)) == ([], ["Oak"] * 4)
