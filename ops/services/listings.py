@@ -109,6 +109,9 @@ class AllocationFilter(NamedTuple):
         room = find_room(history, self.room, self.term)
         if room is None:
             return {}
+        # A room that the selected term has removed keeps its own history, whatever other terms did with its name.
+        if self.term in history.terms and room.requested_name in history.terms[self.term].catalog.ids:
+            return {self.term: room.requested_name}
         return {term: room.name_in(term) for term in terms if room.position_in(history.terms[term]) is not None}
 
     def _matches(self, allocation: Allocation) -> bool:
