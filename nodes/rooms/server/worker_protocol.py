@@ -21,6 +21,7 @@ from nodes.rooms.wire.schema import SHAPES
 from nodes.transport.encoding import Encoding, pack_single_payload
 from projections.rooms.commands import (
     Amendment,
+    ClosurePart,
     Days,
     DetailedReason,
     PlacementChange,
@@ -57,6 +58,10 @@ def _rebuild_directory_change(named_change: tuple[str, Any]) -> Any:
     return change.with_named_rows() if isinstance(change, RowsLeftOut) else change
 
 
+def _rebuild_closure_parts(parts: tuple[Any, ...]) -> tuple[ClosurePart, ...]:
+    return tuple(starmap(ClosurePart, parts))
+
+
 _REBUILD_FIELD: Final[dict[str, Callable[[Any], Any]]] = {
     "amendments": lambda amendments: tuple(starmap(Amendment, amendments)),
     "at": lambda periods: tuple(starmap(Period, periods)),
@@ -67,9 +72,11 @@ _REBUILD_FIELD: Final[dict[str, Callable[[Any], Any]]] = {
     "days": lambda values: Days(*values),
     "elsewhere": lambda substitutes: tuple(starmap(Substitute, substitutes)),
     "fit": Requirements.from_stored,
+    "lifts": _rebuild_closure_parts,
     "other_terms": _rebuild_list_edits,
     "reason": lambda values: DetailedReason.of(*values),
     "receipt": lambda values: Receipt(*values),
+    "restores": _rebuild_closure_parts,
     "rooms": _rebuild_rooms,
 }
 """msgpack turns named tuples into plain ones. These functions restore them, in every message with such a field."""
