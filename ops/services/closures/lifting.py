@@ -12,7 +12,8 @@ from ops.text.translations import Translations, get_translations
 from projections.rooms.commands import CorrectPlacements, RoomPeriod
 from projections.rooms.domain.periods import NEVER, Times
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.closures_in_force import closure_parts, records_closure_links
+from projections.rooms.queries.closure_reversal import closure_parts
+from projections.rooms.queries.closures_in_force import records_closure_links
 
 
 class SeveralClosures(InvalidCorrection):

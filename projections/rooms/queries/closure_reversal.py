@@ -1,15 +1,15 @@
 """Compute what the undo of a correction does to closures. It leaves those of other events alone."""
 
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple, TypeAlias
 
 from projections.rooms.commands import ClosurePart, CorrectPlacements
 from projections.rooms.domain.catalog import Catalog
-from projections.rooms.domain.periods import NEVER, Times, union
+from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
 from projections.rooms.history.records import TermRoomHistory
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.closures_in_force import closure_parts, closures_in_force, records_closure_links
+from projections.rooms.queries.closures_in_force import closures_in_force, records_closure_links
 
 ClosureScopes: TypeAlias = Mapping[int, tuple[bool, Times]]
 """For each room, whether undo closes or reopens it, and at which times."""
@@ -32,6 +32,13 @@ class ClosureReversal(NamedTuple):
         for room, closures in self.restores.items():
             restores[room] = {seq: times & scopes[room][1] for seq, times in closures.items()}
         return command._replace(lifts=_command_parts(catalog, self.lifts), restores=_command_parts(catalog, restores))
+
+
+def closure_parts(seq: int, rooms: Sequence[str], times: Times) -> list[ClosurePart]:
+    """Return the links with which a correction names a closure at these times."""
+    if times == ALWAYS:
+        return [ClosurePart(seq, tuple(rooms))]
+    return [ClosurePart(seq, tuple(rooms), *period) for period in times.periods()]
 
 
 def reverse_closures(history: RequestHistory, term: TermRoomHistory, seq: int) -> ClosureReversal:

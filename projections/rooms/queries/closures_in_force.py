@@ -1,12 +1,10 @@
 """Tell apart the closures of a room, which may overlap. A closure is identified by the event that recorded it."""
 
 from collections import defaultdict
-from collections.abc import Sequence
 from operator import attrgetter
 
-from projections.rooms.commands import ClosurePart
 from projections.rooms.directory.format_levels import SEVENTH_LEVEL
-from projections.rooms.domain.periods import ALWAYS, Times
+from projections.rooms.domain.periods import Times
 from projections.rooms.history.records import ClosureLink, TermRoomHistory
 from projections.rooms.history.store import RequestHistory
 
@@ -14,13 +12,6 @@ from projections.rooms.history.store import RequestHistory
 def records_closure_links(history: RequestHistory) -> bool:
     """Return whether new corrections may name the closures that they concern."""
     return history.directory.format_level >= SEVENTH_LEVEL
-
-
-def closure_parts(seq: int, rooms: Sequence[str], times: Times) -> list[ClosurePart]:
-    """Return the links with which a correction names a closure at these times."""
-    if times == ALWAYS:
-        return [ClosurePart(seq, tuple(rooms))]
-    return [ClosurePart(seq, tuple(rooms), *period) for period in times.periods()]
 
 
 def closures_in_force(term: TermRoomHistory, seq: int) -> dict[int, dict[int, Times]]:
