@@ -3,6 +3,7 @@
 from collections import Counter
 from datetime import UTC, date, datetime, timedelta
 from random import Random
+from typing import NamedTuple
 
 import pytest
 
@@ -42,6 +43,18 @@ KINDS = (
     "restore",
 )
 STEPS = 250
+
+
+class Size(NamedTuple):
+    """A booking without meeting times has one enrollment for all its days, so that cannot be locked."""
+
+    seats: int
+    is_locked: bool
+
+
+def changed_meetings(before, after):
+    changed = before.keys() ^ after.keys()
+    return changed | {meeting for meeting, size in before.items() if size.is_locked and after.get(meeting) != size}
 
 
 class RandomCommands:
@@ -132,14 +145,14 @@ class RandomCommands:
         return [(str(day), start, end) for day in days for _, start, end in booking.meetings_on(day)]
 
     def past(self):
-        """Return every meeting of the earlier days, as the read model shows it."""
+        """Return every meeting of the earlier days, as the read model shows it, with its `Size`."""
         for batch in self.campus.batches:
             if batch.first_seq > self.history.seq:
                 self.history.apply(batch)
         days = [FIRST_DAY + timedelta(offset) for offset in range((self.today - FIRST_DAY).days)]
         bookings = [booking for booking in self.history.bookings(TERM) if booking.confirmed_seq]
         return {
-            (booking.number, day, *meeting, booking.requirements.hours and booking.requirements.seats_on(day))
+            (booking.number, day, *meeting): Size(booking.requirements.seats_on(day), bool(booking.requirements.hours))
             for booking in bookings
             for day in days
             for meeting in booking.meetings_on(day)
@@ -160,7 +173,7 @@ def test_no_operation_changes_a_meeting_of_an_earlier_day():
             decision = commands.campus.decide(command := commands.command(kind))
             if isinstance(decision, Accepted):
                 succeeded[kind] += 1
-                assert commands.past() == past, f"seed {seed}: {command}"
+                assert changed_meetings(past, commands.past()) == set(), f"seed {seed}: {command}"
             elif getattr(getattr(decision.answer, "reason", None), "code", None) == "PAST_LOCKED":
                 refused[kind] += 1
         commands.campus.assert_consistent()

@@ -29,6 +29,7 @@ BUDGETS: Final = {
     "test_random_history_in_each_spelling": {STRICT: 0, HARMFUL: 0, OTHER: 12},
     "test_random_history_after_talks": {STRICT: 0, HARMFUL: 12, OTHER: 22},
     "test_random_history_of_two_lists": {STRICT: 0, HARMFUL: 12, OTHER: 12},
+    "test_random_history_obeys_the_model": {STRICT: 0, HARMFUL: 0, OTHER: 0},
 }
 """The failures allowed in 500 seeds. Lower a budget when its rate falls, and never raise it."""
 

@@ -85,7 +85,8 @@ def replay():
 def test_copies_that_differ_only_in_their_snapshots_are_reported_by_field(replay):
     damaged = replay.restored()
     damaged.machine.inventory.terms["next"].is_listed = 1  # equal to True, but stored differently
-    with pytest.raises(AssertionError, match=re.escape("first difference: ['terms'][0]['is_listed']")):
+    position = len(damaged.machine.inventory.terms) - 1
+    with pytest.raises(AssertionError, match=re.escape(f"first difference: ['terms'][{position}]['is_listed']")):
         assert_agree({"a replay": replay, "a snapshot": damaged}, [])
 
 

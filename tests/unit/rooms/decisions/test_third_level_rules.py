@@ -21,6 +21,7 @@ from projections.rooms.commands import (
     TermChangeResult,
 )
 from projections.rooms.decisions import room_requests
+from projections.rooms.directory.format_levels import SIXTH_LEVEL
 from projections.rooms.domain.moment import log_time_in
 from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
 from projections.rooms.planning.correction_preview import preview_change
@@ -31,8 +32,14 @@ TODAY = "2031-03-12"
 ONLY_TODAY = {"first": TODAY, "last": TODAY}
 
 
-def new_campus():
-    campus = RuledCampus(lock_past=True, without_approval=("S1",))
+class OlderCampus(RuledCampus):
+    """Its releases lack the mark that only format level 7 allows."""
+
+    format_level = SIXTH_LEVEL
+
+
+def new_campus(campus_class=RuledCampus):
+    campus = campus_class(lock_past=True, without_approval=("S1",))
     campus.do(SetTermDates("holiday", TERM, OPERATOR, pauses=(("2031-03-20", "2031-03-20", "Founders Day"),)))
     return campus
 
@@ -167,7 +174,7 @@ def test_limits_apply_to_requesters(requirements, rule, finding):
     ],
 )
 def test_audit_allows_the_older_decisions_only_below_level_3(monkeypatch, level, act, finding):
-    campus = new_campus()
+    campus = new_campus(OlderCampus)
     campus.book("class", weekly("WE 09:00-11:00"), REGISTRAR, "A1")
     # Older primaries protected neither meetings that had begun nor breaks.
     term = campus.machine.inventory.terms[TERM]

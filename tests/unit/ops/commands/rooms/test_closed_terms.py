@@ -8,6 +8,8 @@ import pytest
 from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import LmdbLog
 from projections.rooms.commands import CloseTerm
+from projections.rooms.directory.commands import ChangeDirectory
+from projections.rooms.directory.events import TimeZoneChosen
 from tests.unit.ops.command import aulario
 from tests.unit.rooms.fall_campus import ANA, MO_WE, TERM, FallCampus
 
@@ -18,6 +20,7 @@ pytestmark = pytest.mark.slow
 def run(tmp_path_factory):
     campus = FallCampus(40, 40)
     campus.begin_epoch()
+    campus.do(ChangeDirectory("zone", TimeZoneChosen("UTC"), ANA))
     campus.book("Algebra", *MO_WE)
     campus.set_log_time("2027-01-15")
     campus.do(CloseTerm(TERM, ANA, drops_meetings=True))
