@@ -52,7 +52,7 @@ class EventReporter:
         self._last_alert_seq: int = max(server["commit"] or 0 for server in servers)
         self._in_sync_tracker = None if "engine" in initial else _Copies(names, newest["in_sync"] or ())
         self._standby_tracker = _Standbys(names) if "engine" in initial else None
-        self._outage_tracker = _Outage()
+        self._outage_tracker = _ReportedOutage()
         self._alert_window_ends_s = 0.0
         self._alerts_in_window = 0
 
@@ -128,7 +128,7 @@ def _format_server_names(names: Iterable[str]) -> str:
     return f"servers {', '.join(first_names)} and {last}" if first_names else f"server {last}"
 
 
-class _Outage:
+class _ReportedOutage:
     """Track how long no server has been able to answer requests."""
 
     def __init__(self) -> None:

@@ -22,7 +22,7 @@ _SUBMISSIONS_MAX: Final = 1_000
 
 
 @dataclass
-class _Submission[Secret]:
+class _SecretForm[Secret]:
     lock: Lock = field(default_factory=Lock)
     is_created: bool = False
     secret: Secret | None = None
@@ -33,13 +33,13 @@ class NewSecrets[Secret]:
 
     def __init__(self) -> None:
         self._lock = Lock()
-        self._submissions: OrderedDict[tuple[str, str | None, str], _Submission[Secret]] = OrderedDict()
+        self._submissions: OrderedDict[tuple[str, str | None, str], _SecretForm[Secret]] = OrderedDict()
 
     def create_and_redirect(self, request: Request, form: FormData, url: str, create: Callable[[], Secret]) -> Response:
         """Call `create` unless this form was sent before, and redirect to `url`. Blocks, and raises like `create`."""
         key = submission_id(form)
         with self._lock:
-            submission = self._submissions.setdefault(_key_for_user(request, key), _Submission())
+            submission = self._submissions.setdefault(_key_for_user(request, key), _SecretForm())
             if len(self._submissions) > _SUBMISSIONS_MAX:
                 self._submissions.popitem(last=False)
         with submission.lock:  # the second request of a double click waits for the first
