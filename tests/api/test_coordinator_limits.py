@@ -90,7 +90,7 @@ FOR_OPERATORS = {
     ),
     "open the next term": Attempt("POST", "/periodos/nuevo", "periodo={term}-next&origen={term}"),
     "choose the current term": Attempt("POST", "/periodos/actual", "periodo={term}"),
-    "close the term": Attempt("POST", "/periodos/cerrar", "periodo={term}&nombre={term}"),
+    "close the term": Attempt("POST", "/periodos/cerrar", "periodo={term}&nombre={term}&cancela=1"),
 }
 
 WITHOUT_BOOKINGS = {

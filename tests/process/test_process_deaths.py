@@ -26,6 +26,7 @@ from tests.process.verdict import Journal, events_of, is_written
 from tests.process.wire_client import LATER, Clients, Dealer, ack, new_id, sol
 
 CLUSTER = ("--faculties", 2, "--restart", "--full-exchange")
+HAS_CONFIGURED_ROOMS = True
 SETTINGS = {
     "AULARIO_TIMING_PROFILE": "slow",
     "AULARIO_TIMING_SHRINK_MS": "1500",

@@ -27,7 +27,7 @@ def directory(tmp_path_factory):
     directory = tmp_path_factory.mktemp("d") / "c"
     assert aulario("init", "--dir", directory, "--faculties", 1, "--base-port", find_free_base_port()).returncode == 0
     slow_server = LaunchOptions((sys.executable, "-P", "-m", "tests.process.slow_server"))
-    config = replace(load_next_start_config(directory), timing=PROFILES["slow"])
+    config = replace(load_next_start_config(directory), timing=PROFILES["slow"], time_zone="UTC")
     with running_cluster(directory, config, lambda name: slow_server if name.startswith("server") else PLAIN):
         yield directory
 

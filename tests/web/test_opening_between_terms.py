@@ -208,7 +208,7 @@ def test_room_is_edited_and_closed_from_the_shown_week_on(site):
     page.submit()
     for day, is_free in (("2027-01-11", True), ("2027-01-12", False), ("2027-01-19", False), ("2027-01-20", True)):
         page.goto(form_url(day))
-        assert ("Oak is not free" not in page.text("#rooms")) == is_free
+        assert ("Oak is closed" not in page.text("#rooms")) == is_free
 
 
 def test_failed_step_names_the_saved_years_and_a_repeat_finishes(site):

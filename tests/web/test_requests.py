@@ -48,7 +48,7 @@ def test_pending_proposals_are_listed_first(site: Site, visit: Visitor, faculty:
     ask(site, "Historia", 2)
     rows = page.locator("#requests tbody tr")
     expect(rows.nth(1)).to_contain_text("Historia")
-    expect(rows.first).to_contain_text(re.compile("Danza.*-C\\d\\d B\\d\\d-L\\d\\d.*espera respuesta", re.DOTALL))
+    expect(rows.first).to_contain_text(re.compile("Danza.*-C\\d\\d, B\\d\\d-L\\d\\d.*espera respuesta", re.DOTALL))
 
     rows.first.get_by_role("link").click()
     expect(page.locator("h1")).to_have_text("Hay 4 aulas apartadas para Danza")

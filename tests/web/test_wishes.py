@@ -88,7 +88,7 @@ def test_resubmitting_a_file_creates_no_duplicate_requests(site, visit, browse):
     page.get_by_role("button", name="Vista previa").click()
     expect(page.locator("#unplaced")).to_contain_text("No quedan aulas adecuadas")
     result_cells = page.locator("#new td:last-child")
-    expect(result_cells).to_have_text([re.compile(r"C\d+ \S+C\d+ \S+L\d+$"), re.compile(r"C\d+$")])
+    expect(result_cells).to_have_text([re.compile(r"C\d+, \S+C\d+, \S+L\d+$"), re.compile(r"C\d+$")])
     previewed = result_cells.all_inner_texts()
     visit.check_look(page, "wishes")
     page.get_by_role("button", name="Importar 3 filas").click()
