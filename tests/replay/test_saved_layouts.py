@@ -30,9 +30,9 @@ from tests.replay.table_history import ROOM_ANSWERS, SECTION_ANSWERS, UNUSED_ANS
 from tests.replay.third_level_history import IMPORTED, OPERATOR, requirements_with_meanings
 
 SNAPSHOT_DIGESTS = {
-    "rooms-people": {("state", "rooms 5"): "4fa91053858acf6e", ("history", "6"): "791f81cd709bb136"},
-    "rooms-moments": {("state", "rooms 5"): "78b9641d04498c46", ("history", "6"): "dc7eeef47371f664"},
-    "rooms-positions": {("state", "rooms 5"): "8a460fb7e5718894", ("history", "6"): "77f98db135a2c202"},
+    "rooms-people": {("state", "rooms 4"): "4fa91053858acf6e", ("history", "6"): "791f81cd709bb136"},
+    "rooms-moments": {("state", "rooms 4"): "78b9641d04498c46", ("history", "6"): "dc7eeef47371f664"},
+    "rooms-positions": {("state", "rooms 4"): "8a460fb7e5718894", ("history", "6"): "77f98db135a2c202"},
 }
 """By log, projection and layout. When the saved data changes, increment the layout and record the new digest here."""
 

@@ -17,7 +17,7 @@ from projections.rooms.state.last_changes import LastChanges
 from projections.rooms.state.term import ClosedTermTotals, Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel, build_room_set, unsplit_rooms
 
-LAYOUT: Final = 5
+LAYOUT: Final = 4
 """The version of the snapshot format (`es.machine.Machine.layout`)."""
 
 _DIRECTORY: Final = "directory"
