@@ -99,6 +99,7 @@ def _upgrade(
             {name: [*process_cli_arguments(config, name), *dir_option] for name in urls_by_process_name(config)}
         )
         supervisor.await_ready(lambda: why_cluster_not_ready(fetch_cluster_status(config)), READY_WITHIN_S)
+        run_release(old_release, "term", "zone", "UTC", *dir_option)  # as the upgrade notes ask
         if is_watched:
             supervisor.start_auxiliary("prometheus", ["prometheus", "--interval-s", "1", *dir_option])
             supervisor.await_ready(lambda: None if is_ready(config) else "Prometheus does not answer", READY_WITHIN_S)
