@@ -35,6 +35,9 @@ WHOLE_TERM: Final = "1900-01-01"
 NO_WEEKS: Final = "-"
 """The weeks of a cancelled booking's schedule in messages and exports."""
 
+CLASS_BOOKING: Final = "class_booking"
+"""The detail in which an exam or a make-up class stores the number of a booking of its class."""
+
 NamedTexts: TypeAlias = tuple[tuple[str, str], ...]
 """Pairs of a name and a text, sorted by name."""
 
@@ -204,6 +207,12 @@ class Requirements(NamedTuple):
         """The number of people who are spread over the booking's rooms, or 0. `seats` would count for each room."""
         text = dict(self.details).get("headcount", "")
         return int(text) if text.isdecimal() and len(text) < 9 else 0
+
+    @property
+    def class_booking(self) -> int:
+        """The number in the detail CLASS_BOOKING, or 0. The servers only store it, so it may name no class."""
+        text = dict(self.details).get(CLASS_BOOKING, "")
+        return int(text) if text.isascii() and text.isdecimal() and len(text) < 16 else 0
 
     @property
     def further_names(self) -> tuple[str, ...]:
