@@ -350,6 +350,10 @@ class BackupRole:
             self._advance_commit_point(now_us)
         node.save_commit_if_idle(now_us)
 
+    def is_following(self, now_us: int) -> bool:
+        """Return whether this backup has compared its log with the primary's, and still receives its beacons."""
+        return self.matched is not None and self._has_received_beacon() and not self.suspects_primary(now_us)
+
     def suspects_primary(self, now_us: int) -> bool:
         """Return whether the primary is gone, silent for `grace` or stuck, so that this backup may take over (R5)."""
         is_silent = self.primary_silence_us(now_us) >= self.node.timing.grace_us

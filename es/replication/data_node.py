@@ -83,6 +83,7 @@ class DataNode:
         beacon_ts_us: The time in this epoch's last beacon, even if this node lacks the batches before it.
         known_log_time: The log time that this node would continue as primary (R13).
         min_copies: How many servers must store a result before this node, as primary, confirms it (R20).
+        reserve: The name of the server that is in sync only while the others are too few, if there is one (R22).
         witness_said_us: The witness's timestamp on the latest reply that this process has received from it.
         has_left: Whether this process is shutting down and has stopped sending to other data nodes (R12).
     """
@@ -95,6 +96,7 @@ class DataNode:
         now: ClockReading,
         begin: Callable[[], Fold] | None = None,
         min_copies: int = 1,
+        reserve: str | None = None,
     ) -> None:
         identity = log.identity
         self.cluster_id = identity.cluster_id
@@ -103,6 +105,7 @@ class DataNode:
         self.life = f"{self.me.node}.{now.wall_us:x}.{now.boot_us:x}{NO_LEASE_SUFFIX}"
         self.timing = timing
         self.min_copies = min_copies
+        self.reserve = reserve
         self.chain = BatchChain(log)
         self.initial_state = begin or partial(Fold, machines)
         self.fold = self.initial_state()
@@ -143,6 +146,11 @@ class DataNode:
     def epoch(self) -> int:
         """The epoch of the newest cluster membership record (`Register`) known to this node, or 0 if it has none."""
         return self.register.epoch if self.register is not None else 0
+
+    @property
+    def is_reserve(self) -> bool:
+        """Whether this node is the cluster's reserve (R22)."""
+        return self.me.node == self.reserve
 
     @property
     def may_request_swap(self) -> bool:

@@ -46,6 +46,7 @@ from es.replication.messages import (
     sorted_members,
 )
 from es.replication.primary import PrimaryRole
+from es.replication.reserve import RESTING_LAG_MAX_US, ReserveState
 from es.replication.role_transitions import TRANSITIONS, Role
 from es.replication.timing import Timing
 from es.replication.witness_pacing import HeartbeatPacer, prevote_interval_us
@@ -89,9 +90,10 @@ class Replica:
         now: ClockReading,
         begin: Callable[[], Fold] | None = None,
         min_copies: int = 1,
+        reserve: str | None = None,
     ) -> None:
         """Start in the backup role. `begin` returns the initial application state, such as a restored snapshot."""
-        self.node = DataNode(log, machines, timing, now, begin, min_copies)
+        self.node = DataNode(log, machines, timing, now, begin, min_copies, reserve)
         self.role = Role.FOLLOWING
         self.leading: PrimaryRole | None = None
         """The state of the primary role, or None in another role."""
@@ -170,6 +172,16 @@ class Replica:
         """Return whether this node is in the in-sync set, and so eligible to become primary."""
         register = self.node.register
         return register is not None and self.node.me in register.in_sync
+
+    def reserve_state(self, now: ClockReading) -> ReserveState | None:
+        """Return this node's state as the reserve, or None if it is not the reserve. Any thread may call this."""
+        if not self.node.is_reserve:
+            return None
+        if self.is_in_sync(now):
+            return ReserveState.IN_SYNC
+        backup_role = self.following
+        is_following = backup_role is not None and backup_role.is_following(now.boot_us)
+        return ReserveState.RESTING if is_following and self.lag_us(now) <= RESTING_LAG_MAX_US else ReserveState.LAGGING
 
     def commit_wait_us(self, now: ClockReading) -> int:
         """Return how long the oldest uncommitted batch has waited, or 0 if there is none or this is a backup.

@@ -35,6 +35,7 @@ def server_digests(config: ClusterConfig) -> dict[str, str]:
             "sample_rooms": config.sample_rooms,
             "preferred": config.preferred,
             "min_copies": config.min_copies,
+            "servers.reserve": config.reserve_name,
             "term": config.term,
             "terms": config.terms and sorted(config.terms),
             "dates": dict(config.dates),

@@ -30,6 +30,7 @@ from nodes.config.cluster import (
     TimingConfig,
     WitnessConfig,
     default_faculty,
+    default_min_copies,
     default_server,
     default_witness,
     single_host_config,
@@ -65,6 +66,9 @@ FACULTY_ID_MAX = (1 << 31) - 1
 ENVIRONMENT_PREFIX = "AULARIO_"
 ENVIRONMENT_OPTIONS = frozenset({"AULARIO_CONFIG", "AULARIO_DIR", "AULARIO_NOW"})
 """Variables that locate the configuration or replace the current date. They are not settings."""
+
+_OMITTED_DEFAULTS = frozenset({"sample_rooms = true", "reserve = false"})
+"""Release 0.11.0 refuses these keys, and may have to read the file during a rolling upgrade."""
 
 _WHOLE_NUMBER = re.compile(r"-?[0-9]{1,18}")
 
@@ -148,9 +152,7 @@ def render_toml(config: ClusterConfig, root: Path, *, for_editing: bool = False)
     pairs = partial(_render_toml_assignments, root=root)
     terms = [] if config.terms is None else [f"terms = {_render_toml_list(config.terms, root)}"]
     timing = _render_editable_timing(config.timing) if for_editing else pairs(config.timing)
-    # Release 0.11.0 refuses an unknown key, and may have to read this file during a rolling upgrade.
-    scalars = [line for line in pairs(config) if line != "sample_rooms = true"]
-    lines = [*scalars, *terms, "", "[timing]", *timing, "", "[limits]", *pairs(config.limits)]
+    lines = [*pairs(config), *terms, "", "[timing]", *timing, "", "[limits]", *pairs(config.limits)]
     for server in config.servers:
         lines += ["", "[[servers]]", *pairs(server)]
     lines += ["", "[witness]", *pairs(config.witness)]
@@ -219,9 +221,10 @@ def render_faculties(faculties: Iterable[FacultyConfig], root: Path) -> str:
 
 def _render_toml_assignments(section: Any, root: Path) -> list[str]:
     values = ((item.name, getattr(section, item.name)) for item in fields(section))
-    return [
+    lines = [
         f"{key} = {_render_toml_value(value, root)}" for key, value in values if isinstance(value, str | int | Path)
     ]
+    return [line for line in lines if line not in _OMITTED_DEFAULTS]
 
 
 def _render_toml_value(value: str | int | Path, root: Path) -> str:
@@ -393,7 +396,7 @@ def _build_cluster_config(layers: list[_ConfigLayer], root: Path, names: Mapping
         servers=servers,
         witness=_parse_witness(file.get("witness", {}), root, base_port),
         faculties=faculties,
-        min_copies=scalars.get("min_copies", 1),
+        min_copies=scalars.get("min_copies", default_min_copies(len(servers), uses_nats="engine" in file)),
         workers=scalars.get("workers", 2),
         workers_for=scalars.get("workers_for", "lbb"),
         catalog=None if catalog is None else root / catalog,

@@ -491,6 +491,12 @@ SERVER: Mapping[str, ConfigKey] = {
     "web_port": ConfigKey(_check_port, f"1 to {PORT_MAX}", "the port of the web interface's pages and API"),
     "web_socket": ConfigKey(_check_socket_path, "path of a Unix socket", "replaces `web.socket` on this machine"),
     "web_host": ConfigKey(_check_host_name, "host name", "the web interface's name in `web.certificate` and links"),
+    "reserve": ConfigKey(
+        _check_flag,
+        "`true` or `false`",
+        "whether this server is the reserve, which follows the log, but is in sync only while the others are too few "
+        "for `min_copies`. For a third server on the witness's machine",
+    ),
 }
 WITNESS: Mapping[str, ConfigKey] = {
     "endpoint": _zmq_endpoint_key("receives requests from the servers"),

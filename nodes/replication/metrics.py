@@ -17,6 +17,7 @@ from es.replication.clock_reading import ClockReading
 from es.replication.data_node import NODE_WHYS
 from es.replication.effects import RoleChanged, SendAnswers
 from es.replication.replica import Replica
+from es.replication.reserve import ReserveState
 from es.replication.role_transitions import Role
 from nodes.process.histogram import BATCH_BOUNDS, DISK_BOUNDS_US, FAILOVER_BOUNDS_US, Histogram
 from nodes.process.loop import read_clock
@@ -150,6 +151,22 @@ class ReplicaMetrics(Collector):
             return
         in_sync = len(register.in_sync) if register is not None else 0
         yield self._gauge("rsm_in_sync", "Number of servers whose copy a commit requires.", in_sync)
+        yield from self._collect_reserve()
+
+    def _collect_reserve(self) -> Iterator[Metric]:
+        has_reserve = self._replica.node.reserve is not None
+        yield self._gauge("rsm_has_reserve", "1 if this server's configuration names a reserve.", has_reserve)
+        own_state = self._replica.reserve_state(read_clock())
+        if own_state is None:
+            return
+        states = GaugeMetricFamily(
+            "rsm_reserve_state",
+            "1 for the reserve's current state: resting, lagging or in_sync. Only the reserve exports it.",
+            labels=["node", "state"],
+        )
+        for state in ReserveState:
+            states.add_metric([self._node, state.value], float(state is own_state))
+        yield states
 
     def _collect_log(self) -> Iterator[Metric]:
         node = self._replica.node

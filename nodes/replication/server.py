@@ -108,7 +108,7 @@ class Server:
         replica_args = log, [application.machine], protocol_timing(config.timing), now, partial(snapshots.state, log)
         self._peer_links: PeerLinks | JetStreamLink
         if config.engine is None:
-            self.replica = Replica(*replica_args, config.min_copies)
+            self.replica = Replica(*replica_args, config.min_copies, config.reserve_name)
             self._peer_links = PeerLinks(
                 config,
                 server_config,

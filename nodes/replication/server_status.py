@@ -4,6 +4,7 @@ import os
 from typing import Any
 
 from es.replication.replica import Replica
+from es.replication.reserve import ReserveState
 from nodes.config.cluster import ClusterConfig, ServerConfig
 from nodes.config.digests import server_digests
 from nodes.process.disk_space import disk_status
@@ -69,6 +70,9 @@ class ServerStatus:
             "witness_generation": node.witness_generation,
             "awaited_witness": node.awaited_witness,
             "lag": replica.lag_events,
+            "lag_s": round(replica.lag_us(read_clock()) / 1e6, 3),
+            "reserve": node.reserve,
+            "reserve_state": replica.reserve_state(read_clock()),
             "waits_for": replica.blocked_reason(read_clock()),
             "min_copies": node.min_copies,
             "lacks_copies": replica.lacks_copies,
@@ -90,12 +94,16 @@ class ServerStatus:
         return self._replica.active and not self._replica.is_cut_off(read_clock())
 
     def is_ready(self) -> bool:
+        """Return whether this server is the active primary, an in-sync backup or a resting reserve."""
+        return self._can_serve() or self._replica.reserve_state(read_clock()) is ReserveState.RESTING
+
+    def _can_serve(self) -> bool:
         """Return whether this server is the active primary or an in-sync backup that could take over."""
         if self._replica.is_engine_responding is False:
             return False
         return self._replica.active or self._replica.is_in_sync(read_clock())
 
     def is_backup(self, lag_events: int | None) -> bool:
-        """Return whether this server is a ready backup at most `lag_events` behind; None allows any lag."""
+        """Return whether this server is an in-sync backup at most `lag_events` behind; None allows any lag."""
         is_within_lag = lag_events is None or self._replica.lag_events <= lag_events
-        return self._replica.leading is None and self.is_ready() and is_within_lag
+        return self._replica.leading is None and self._can_serve() and is_within_lag

@@ -187,7 +187,7 @@ _SERVER_KEYS = (
     "pid", "role", "state", "active", "ready", "epoch", "seq", "commit", "in_sync", "waits_for", "state_digest",
     "clock_skew_s", "unreachable", "connected", "witness_generation", "awaited_witness", "format_level",
     "jobs", "lacks_time_zone", "current_term", "time_zone", "log_age_s", "room_list", "revoked_allowed_keys",
-    "pending_erasures", "min_copies", "lacks_copies",
+    "pending_erasures", "min_copies", "lacks_copies", "lag_s", "reserve", "reserve_state",
 )  # fmt: skip
 _TAKING_OVER = ("promising", "claiming", "opening")
 _WITNESS_KEYS = ("pid", "epoch", "primary", "in_sync", "bootstrap", "jobs")

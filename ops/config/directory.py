@@ -37,6 +37,7 @@ from nodes.config.cluster import (
     check_base_port,
     connection_pattern_of,
     default_faculty,
+    default_min_copies,
     default_server,
     default_witness,
     single_host_config,
@@ -179,6 +180,7 @@ def prepare_cluster(
             one_round_trip=one_round_trip,
         )
         defaults = load(None, {}, overrides, root=directory, names=names)
+        default_copies = default_min_copies(len(local_config.servers), uses_nats=engine)
         new_config = replace(
             defaults,
             time_zone=defaults.time_zone or machine_zone(),
@@ -187,7 +189,7 @@ def prepare_cluster(
             catalog=None if rooms is None else directory / ROOMS_FILE,
             sample_rooms=sample_rooms,
             servers=local_config.servers,
-            min_copies=min_copies or 1,
+            min_copies=min_copies or default_copies,
             witness=local_config.witness,
             faculties=local_config.faculties,
             base_port=local_config.base_port,

@@ -45,6 +45,7 @@ def _top() -> str:
         DEFAULT,
         schema.TOP_SCALARS,
         terms="any term",
+        min_copies="`1`; `2` with three or more servers and no `[engine]`",
         catalog="sample rooms: 380 classrooms, 60 labs",
         time_zone="the machine's",
         base_port="the ports below",

@@ -43,6 +43,7 @@ from nodes.config.cluster.model import (
     ServiceConfig,
     TimingConfig,
     WitnessConfig,
+    default_min_copies,
     http_address,
 )
 
@@ -84,6 +85,7 @@ __all__ = [
     "check_base_port",
     "connection_pattern_of",
     "default_faculty",
+    "default_min_copies",
     "default_server",
     "default_witness",
     "http_address",

@@ -167,6 +167,7 @@ class ServerConfig:
     """Configuration of one server: five ZeroMQ endpoints, an HTTP endpoint and a data directory.
 
     The `web_` settings are for the web interface on its machine; see `nodes.config.web_interfaces` for their defaults.
+    A `reserve` follows the log, but is in sync only while the primary would otherwise lack copies.
     """
 
     name: str
@@ -181,6 +182,7 @@ class ServerConfig:
     web_port: int | None = None
     web_socket: Path | None = None
     web_host: str | None = None
+    reserve: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -319,8 +321,23 @@ class ClusterConfig:
         if self.preferred not in {server.name for server in self.servers}:
             names = ", ".join(server.name for server in self.servers)
             raise ConfigError("preferred", f"{self.preferred!r} is not a server of this cluster ({names})")
+        self._check_reserve()
         if self.security == NONE:
             self._require_loopback()
+
+    def _check_reserve(self) -> None:
+        keys = [f"servers[{i}].reserve" for i, server in enumerate(self.servers) if server.reserve]
+        if not keys:
+            return
+        if len(keys) > 1:
+            raise ConfigError(keys[1], f"only one server can be the reserve; remove this key or {keys[0]}")
+        if len(self.servers) <= SERVERS_MIN:
+            raise ConfigError(keys[0], f"a reserve needs {SERVERS_MIN} other servers; add a server, or remove this key")
+        if self.engine is not None:
+            raise ConfigError(keys[0], "cannot be used with NATS; remove it, and set engine.replicas instead")
+        if self.server(self.preferred).reserve:
+            reason = f"{self.preferred!r} is the reserve, which cannot be the first primary; name another server"
+            raise ConfigError("preferred", reason, (keys[0],))
 
     def _require_loopback(self) -> None:
         """Raise ConfigError for endpoints that are not on loopback: with security off, any host could use them."""
@@ -339,6 +356,11 @@ class ClusterConfig:
                 return server
         names = ", ".join(server.name for server in self.servers)
         raise ConfigError("servers", f"there is no server {name!r} (known: {names})")
+
+    @property
+    def reserve_name(self) -> str | None:
+        """The name of the reserve server, or None if the cluster has none."""
+        return next((server.name for server in self.servers if server.reserve), None)
 
     def primary_rank(self, server: ServerConfig) -> int:
         """Return a server's priority for becoming primary. Lower ranks go first, and the preferred server has 0."""
@@ -418,6 +440,11 @@ class ClusterConfig:
             if part.data is not None:
                 yield f"parts[{i}].data", part.data
         yield "keys", self.keys
+
+
+def default_min_copies(server_count: int, *, uses_nats: bool = False) -> int:
+    """Return the default of `min_copies`: 2 if two servers remain after a failure. NATS keeps its own copies."""
+    return 2 if server_count > SERVERS_MIN and not uses_nats else 1
 
 
 def _check_unique(pairs: Iterator[tuple[str, object]]) -> None:
