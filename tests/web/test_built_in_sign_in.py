@@ -205,6 +205,16 @@ def test_unverifiable_token_fails_the_job_until_someone_signs_in(site, monkeypat
     assert warnings(site) == []
 
 
+def test_secret_that_only_a_sign_in_finds_expired_keeps_the_job_failing(site, monkeypatch):
+    monkeypatch.setattr(job, "RECHECK_S", 0)
+    with provider_faults(site, {"expired_secret": 1, "client_auth": "post"}):
+        assert sign_in(site, "expired", **LECTURER).response.status == 502
+        assert "sign in to verify it" in site.run("web", "oidc")
+        assert "the provider rejected the client" in warnings(site)[0]
+    assert is_signed_in(sign_in(site, "renewed", **LECTURER))
+    assert warnings(site) == []
+
+
 def test_visitor_cannot_make_the_job_fail(site):
     assert is_signed_in(sign_in(site, "before", **LECTURER))
     page = sign_in(site, "visitor", edit_request=lambda url: url.replace("nonce=", "nonce=x"))

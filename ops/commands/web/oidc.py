@@ -26,8 +26,9 @@ lazy from ops.web.security_middleware import HOSTS
 def oidc(directory: Path) -> None:
     """Check the sign-in with OpenID Connect, and print the redirect URL to register.
 
-    This checks [web.oidc] in aulario.toml, the client secret and the provider. If this machine has no session key, it
-    creates one, which every other server's machine needs too.
+    This checks [web.oidc] in aulario.toml and the provider. Some providers, such as Entra ID, reject a wrong client
+    secret only during a real sign-in. If this machine has no session key, the command creates one, which every other
+    machine with pages needs too.
 
     \b
     Example:
@@ -44,7 +45,8 @@ def oidc(directory: Path) -> None:
     sessions = UserSessions(config, directory, open_grant_log(config)).oidc
     try:
         asyncio.run(sessions.provider().check())
-        click.echo(f"provider: {settings.issuer} responds, and does not reject the client")
+        click.echo(f"provider: {settings.issuer} responds")
+        click.echo("client secret: saved; sign in to verify it")
         try:
             asyncio.run(sessions.provider().check_user_info())
         except SignInUnavailable as error:

@@ -40,6 +40,10 @@ provider.use(async (context, next) => {
     if (header) context.req.headers.authorization = basic(encodeURIComponent(client.client_secret));
   }
   await next();
+  // Entra ID reports an expired secret only for a valid code.
+  if (context.path === "/token" && faults.expired_secret && context.status === 200) {
+    Object.assign(context, { body: { error: "invalid_client" }, status: 401 });
+  }
   if (context.path === "/jwks" && faults.unusable_keys) {
     const unusable = [{ kty: "RSA", kid: "a" }, { kty: "EC", crv: "P-1", x: "AA", y: "AA" }, { kid: "b" }, null];
     context.body = { keys: [...unusable, ...context.body.keys] };

@@ -100,12 +100,12 @@ class ProviderClient:
         return merge_user_info(claims, flatten_claims(user_info))
 
     async def check(self) -> None:
-        """Check that the provider has a usable key, and does not reject the client id and secret."""
+        """Check that the provider has a usable key. This finds a wrong client secret only at some providers."""
         async with self._calling_provider():
             if not (await self._client.fetch_jwk_set(force=True))["keys"]:
                 raise SignInUnavailable("the provider publishes no usable signing key; give it an RSA key")
             try:
-                # A provider authenticates the client before it finds that the code is unknown.
+                # Most providers authenticate the client before they find that the code is unknown.
                 await self._client.fetch_access_token(self.settings.redirect_url, code=secrets.token_urlsafe())
             except OAuthError as error:
                 if is_client_rejected(error):
@@ -150,6 +150,7 @@ class ProviderClient:
         except ValueError, RuntimeError:  # the response is not JSON, or lacks an endpoint
             raise SignInUnavailable(f"{url} did not respond like an OpenID Connect provider; {remedy}") from None
 
-    def _rejected_client_error(self, reason: str) -> SignInUnavailable:
+    def _rejected_client_error(self, reason: str) -> CallbackFailed:
+        # Entra ID refuses the unknown code of `check` before it looks at the secret, so that proves no recovery.
         remedy = f"check web.oidc.client_id and {self.settings.client_secret_file}"
-        return SignInUnavailable(f"the provider rejected the client ({reason}); {remedy}")
+        return CallbackFailed(f"the provider rejected the client ({reason}); {remedy}")
