@@ -28,9 +28,9 @@ _AUTHORITY_USAGE = x509.KeyUsage(
 )
 
 
-def _sign(subject, key, days, extensions, signing_key=_AUTHORITY_KEY):
+def _sign(subject, key, days, extensions, signing_key=_AUTHORITY_KEY, lifetime_days=VALIDITY_DAYS):
     expires = datetime.now(UTC) + timedelta(days=days)
-    valid_from = expires - timedelta(days=VALIDITY_DAYS)
+    valid_from = expires - timedelta(days=lifetime_days)
     builder = x509.CertificateBuilder(
         _AUTHORITY_NAME, subject, key.public_key(), x509.random_serial_number(), valid_from, expires
     )
@@ -48,16 +48,16 @@ AUTHORITY = _sign(
 )
 
 
-def write_certificate(directory, *hosts, days=90, encryption=None, is_trusted=True) -> x509.Certificate:
+def write_certificate(directory, *hosts, days=90, lifetime_days=VALIDITY_DAYS, encryption=None, is_trusted=True):
     """Write rooms.pem, with its issuer, and rooms.key to `directory`, and return the certificate.
 
-    It expires in `days`, after a validity of `VALIDITY_DAYS`.
+    It expires in `days`, after a validity of `lifetime_days`.
     """
     key = ec.generate_private_key(ec.SECP256R1())
     names = [x509.IPAddress(ip_address(host)) if host[0].isdigit() else x509.DNSName(host) for host in hosts]
     extensions = [x509.SubjectAlternativeName(names)] if names else []
     signing_key = _AUTHORITY_KEY if is_trusted else key
-    certificate = _sign(x509.Name.from_rfc4514_string("CN=Rooms"), key, days, extensions, signing_key)
+    certificate = _sign(x509.Name.from_rfc4514_string("CN=Rooms"), key, days, extensions, signing_key, lifetime_days)
     directory.mkdir(exist_ok=True)
     (directory / "rooms.pem").write_bytes(certificate.public_bytes(Encoding.PEM) + AUTHORITY.public_bytes(Encoding.PEM))
     key_pem = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, encryption or NoEncryption())

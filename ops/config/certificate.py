@@ -1,7 +1,7 @@
 """Load and validate the certificate with which the web interface serves HTTPS."""
 
 import ssl
-from datetime import datetime
+from datetime import datetime, timedelta
 from pathlib import Path
 from typing import NamedTuple
 
@@ -19,6 +19,11 @@ class Certificate(NamedTuple):
     names: list[str]
     valid_from: datetime
     expires: datetime
+
+    @property
+    def renewal_deadline(self) -> datetime:
+        """When to warn. The share of its lifetime matters for certificates that last only a few days."""
+        return self.expires - min(timedelta(days=14), (self.expires - self.valid_from) / 4)
 
     def is_valid_for(self, host: str) -> bool:
         host = host.lower()

@@ -13,7 +13,6 @@ from typing import Any, Final, NamedTuple
 from nodes.config.cluster import HOST, ClusterConfig, ConfigError, http_address
 from nodes.config.web_interfaces import WebInterfaceConfig, spans_machines
 from nodes.process.jobs import JobStatus
-from ops.cluster.diagnosis.process_causes import CERTIFICATE_WARNING_S
 from ops.cluster.listen_address import LOOPBACK, IpAddress, open_listener
 from ops.config.certificate import load_certificate
 
@@ -58,12 +57,13 @@ class ReloadingCertificate:
             "key_path": str(self._key_path),
             "expires": self._current.expires.isoformat(),
             "expires_in_s": round(self._current.expires.timestamp() - time.time()),
+            "needs_renewal": time.time() > self._current.renewal_deadline.timestamp(),
             "error": self._error,
         }
 
     def job(self) -> JobStatus:
         """Return the status of renewals. One that is overdue counts as an error."""
-        if self.status()["expires_in_s"] < CERTIFICATE_WARNING_S and not self._job.failing:
+        if self.status()["needs_renewal"] and not self._job.failing:
             self._job.record_error(f"{self._path} is valid only until {self._current.expires.date()}")
         return self._job
 

@@ -10,8 +10,6 @@ from ops.config.machines import WITNESS
 FREE_PERCENT_MIN: Final = 5
 """The alert DiskFilling uses the same value."""
 
-CERTIFICATE_WARNING_S: Final = 14 * 24 * 3600
-
 
 def find_used_ports(cluster: Observations) -> Iterator[DetectedCause]:
     for label, process in cluster.processes.items():
@@ -59,7 +57,7 @@ def find_certificate_problems(cluster: Observations) -> Iterator[DetectedCause]:
         if certificate["error"]:
             problem = Text("certificate_unusable", process=label, reason=certificate["error"].partition(";")[0])
             yield DetectedCause(problem, machine, step, is_warning=True)
-        if certificate["expires_in_s"] < CERTIFICATE_WARNING_S:
+        if certificate.get("needs_renewal"):
             code = "certificate_expired" if certificate["expires_in_s"] < 0 else "certificate_expiring"
             yield DetectedCause(Text(code, process=label, day=day), machine, step, is_warning=True)
 

@@ -149,3 +149,13 @@ def test_certificate_job_fails_while_a_renewal_is_overdue_or_unusable(tmp_path):
     assert not certificate.job().failing
     (tmp_path / "rooms.key").unlink()
     assert certificate.job().failing and "could not read" in certificate.job().last_error
+
+
+@pytest.mark.parametrize(
+    ("lifetime_days", "days", "is_due"),
+    [(6, 5, False), (6, 1.6, False), (6, 1.4, True), (90, 15, False), (90, 13, True)],
+)
+def test_renewal_is_due_after_three_quarters_of_a_short_lifetime(tmp_path, lifetime_days, days, is_due):
+    write_certificate(tmp_path, HOSTS[0], days=days, lifetime_days=lifetime_days)
+    certificate = ReloadingCertificate(tmp_path / "rooms.pem", tmp_path / "rooms.key", None)
+    assert (certificate.status()["needs_renewal"], certificate.job().failing) == (is_due, is_due)
