@@ -206,7 +206,7 @@ groups:
           severity: warning
         annotations:
           summary: "Mail of cluster {{ $labels.cluster }} is delayed"
-          description: "A notice has waited for more than 30 minutes. After 24 hours it is dropped."
+          description: "A notice has waited for more than 30 minutes. It is dropped once its meeting is over."
           runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#maildelayed"
 
       - alert: JobFailing
@@ -275,9 +275,15 @@ groups:
           description: "Primaries keep failing, and clients wait each time. Planned switchovers are not counted."
           runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#failoverflapping"
 
+      # On a quiet cluster, a single slow write is the 99th percentile.
       - alert: FsyncSlow
         expr: |
-          cluster_instance:rsm_fsync_seconds:p99_5m > 0.1 unless on (cluster, instance) up == 0
+          cluster_instance:rsm_fsync_seconds:p99_5m > 0.1
+          and on (cluster, instance) round(
+            sum by (cluster, instance) (increase(rsm_fsync_seconds_bucket{le="+Inf"}[5m]))
+            - sum by (cluster, instance) (increase(rsm_fsync_seconds_bucket{le="0.1"}[5m]))
+          ) >= 3
+          unless on (cluster, instance) up == 0
         for: 2m
         labels:
           severity: warning

@@ -673,6 +673,22 @@ tests:
               description: "99th percentile of the last five minutes. A write longer than stall_ms makes a server seem dead."
               runbook_url: "docs/operate/troubleshooting.md#fsyncslow"
               summary: "The disk of server-b takes 298ms for a write"
+  - name: "FsyncSlow: one slow write on a quiet cluster"
+    interval: 30s
+    input_series:
+      - series: 'rsm_fsync_seconds_bucket{cluster="c", instance="server-b", job="aulario-server", le="0.1"}'
+        values: "4+0x20"
+      - series: 'rsm_fsync_seconds_bucket{cluster="c", instance="server-b", job="aulario-server", le="0.3"}'
+        values: "4 5+0x19"
+      - series: 'rsm_fsync_seconds_bucket{cluster="c", instance="server-b", job="aulario-server", le="+Inf"}'
+        values: "4 5+0x19"
+    alert_rule_test:
+      - alertname: FsyncSlow
+        eval_time: 3m
+        exp_alerts: []
+      - alertname: FsyncSlow
+        eval_time: 4m30s
+        exp_alerts: []
   - name: "FsyncSlow: a good disk"
     interval: 30s
     input_series:
@@ -1517,7 +1533,7 @@ tests:
               cluster: "c"
               severity: "warning"
             exp_annotations:
-              description: "A notice has waited for more than 30 minutes. After 24 hours it is dropped."
+              description: "A notice has waited for more than 30 minutes. It is dropped once its meeting is over."
               runbook_url: "docs/operate/troubleshooting.md#maildelayed"
               summary: "Mail of cluster c is delayed"
       - alertname: MailDelayed

@@ -74,17 +74,17 @@ def test_messages_are_counted_by_stores_publisher_and_lock_service(chat: Running
     def false_alarms() -> set[tuple[str, str | None]]:
         alerts = ((name, expr) for name, expr in alert_expressions() if name not in IGNORED_ALERTS)
         raised = {(name, labels.get("instance")) for name, expr in alerts for labels, _ in ask(url, expr)}
-        return raised - {("alert FsyncSlow", instance) for instance in servers_with_slow_write(chat)}
+        return raised - {("alert FsyncSlow", instance) for instance in servers_with_slow_writes(chat)}
 
     # Without its `for` clause, an alert is true after one late scrape, or if the rules ran before the first scrapes.
     wait_for(lambda: not false_alarms(), f"no false alarm, but found {false_alarms()}")
 
 
-def servers_with_slow_write(chat: RunningChat) -> Iterator[str]:
-    """Yield the servers whose own histogram has a write over 100 ms. With so few writes, one raises the alert."""
+def servers_with_slow_writes(chat: RunningChat) -> Iterator[str]:
+    """Yield the servers whose own histogram has several writes over 100 ms, for which the alert is right."""
     for server in chat.ready["servers"]:
         samples = metrics(server["http"])
-        if samples['rsm_fsync_seconds_bucket{le="0.1"}'] < samples["rsm_fsync_seconds_count"]:
+        if samples["rsm_fsync_seconds_count"] - samples['rsm_fsync_seconds_bucket{le="0.1"}'] > 1:
             yield f"server-{server['name']}"
 
 
