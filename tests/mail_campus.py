@@ -20,7 +20,7 @@ from tests.unit.ops.command import json_lines
 from tests.web.in_process import web_server
 
 SCIENCE, ARTS = "science@example.edu", "arts@example.edu"
-MAIL_SETTINGS = ('domain = "example.edu"', 'language = "en"', "quiet_ms = 1500", "takeover_ms = 2000")
+MAIL_SETTINGS = ('domain = "example.edu"', "quiet_ms = 1500", "takeover_ms = 2000")
 
 
 def write_configuration(directory, mail_table):

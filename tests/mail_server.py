@@ -40,6 +40,7 @@ class MailServer:
             f'relay = "127.0.0.1:{self.port}"',
             'sender = "rooms@example.edu"',
             'url = "https://rooms.example.edu"',
+            'language = "en"',
         )
         return "\n".join(("", "[mail]", *required, f'security = "{security}"', *lines, ""))
 

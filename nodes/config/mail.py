@@ -8,6 +8,7 @@ from typing import Final
 
 MAIL_SECURITY: Final = ("starttls", "tls", "none")
 MAIL_LANGUAGES: Final = ("es", "en")
+MISSING_LANGUAGE: Final = 'is missing; add language = "en" or language = "es" to [mail] in aulario.toml'
 
 _LABEL: Final = r"[A-Za-z0-9](?:[A-Za-z0-9-]{0,61}[A-Za-z0-9])?"
 DOMAIN_PATTERN: Final = re.compile(rf"{_LABEL}(?:\.{_LABEL})*")
@@ -26,7 +27,7 @@ class MailConfig:
     password_file: Path | None = None
     ca: Path | None = None
     domain: str | None = None
-    language: str = "es"
+    language: str | None = None
     faculties: Mapping[int, str] = field(default_factory=dict)
     enabled: bool = True
     quiet_ms: int = 60_000

@@ -594,7 +594,11 @@ MAIL: Mapping[str, ConfigKey] = {
         "appended to a user name that is not an address. Instructors get mail only in this domain and its subdomains",
     ),
     "url": ConfigKey(_check_site_url, "`https://HOST`", "where users open the pages, for links; required"),
-    "language": ConfigKey(_choice_checker(*MAIL_LANGUAGES), _format_choices(MAIL_LANGUAGES), "language of messages"),
+    "language": ConfigKey(
+        _choice_checker(*MAIL_LANGUAGES),
+        _format_choices(MAIL_LANGUAGES),
+        "language of messages; mail waits until it is set",
+    ),
     "faculties": ConfigKey(_check_mailboxes, "table of id = address", "each faculty's mailbox"),
     "enabled": ConfigKey(_check_flag, "`true`, `false`", "whether notices are sent"),
     "quiet_ms": ConfigKey(

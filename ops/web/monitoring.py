@@ -171,7 +171,7 @@ class _MailMetrics(Collector):
         mail = self._mail
         messages = CounterMetricFamily(
             "aulario_mail_messages",
-            "Messages by result: sent, refused (by the relay), no_address (for a name) or expired (after 24 hours).",
+            "Messages by result: sent, refused (by the relay), no_address (for a name) or expired (unsent in time).",
             labels=["result"],
         )
         for result in RESULTS:

@@ -117,7 +117,7 @@ def _oidc() -> str:
 
 
 def _mail() -> str:
-    without_default = ("relay", "sender", "url", "user", "password_file", "ca", "domain", "faculties")
+    without_default = ("relay", "sender", "url", "user", "password_file", "ca", "domain", "language", "faculties")
     return _part(MailConfig("", "", ""), schema.MAIL, **dict.fromkeys(without_default, ""))
 
 

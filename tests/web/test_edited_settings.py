@@ -79,10 +79,13 @@ def test_mail_starts_and_a_corrected_sender_applies_to_refused_notices(site, edi
     with mail_server() as server:
         table = server.settings("quiet_ms = 500", f'faculties.1 = "{SCIENCE}"')
         server.recipient_replies[SCIENCE] += ["553 5.7.1 Sender address rejected"] * 1_000
-        edit(lambda text: text + table)
+        edit(lambda text: text + table.replace('language = "en"', ""))
         wait_for(campus.positions, "the first position")
         campus.open_term("mail")
         campus.ask("Ana", "Ceiba")
+        failure = wait_for(lambda: settings_causes(site).get("mail_failed"), "a failed job")
+        assert "mail.language is missing" in failure["message"] and not server.attempts
+        edit(lambda text: text + table)
         wait_for(lambda: campus.positions()[1:] and campus.positions()[-1]["is_finished"], "a queued notice")
         edit(lambda text: text + table.replace("rooms@example.edu", "Aulas <aulas@example.edu>"))
         attempts = len(server.attempts)

@@ -2,7 +2,9 @@
 
 import itertools
 import threading
+import time
 from datetime import date
+from types import SimpleNamespace
 
 import pytest
 
@@ -47,6 +49,12 @@ def server(running):
 def wait_for_mail(server, address, count=1):
     wait_for(lambda: len(server.sent_to(address)) >= count, f"{count} messages to {address}")
     return server.sent_to(address)[count - 1]
+
+
+def delay_mail(monkeypatch, days):
+    """Make every notice seem older to the sender."""
+    clock = SimpleNamespace(time=lambda: time.time() + days * 86_400, time_ns=time.time_ns, monotonic=time.monotonic)
+    monkeypatch.setattr(sender, "time", clock)
 
 
 def test_request_approval_and_closure_give_one_message_each(campus, server):
@@ -118,7 +126,7 @@ def test_refused_recipients_delay_nobody_else_and_are_counted(campus, server, mo
     campus.close_room("Roble")
     wait_for_mail(server, "zoe@example.edu")
     wait_for_mail(server, "busy@example.edu")
-    monkeypatch.setattr(sender, "EXPIRY_S", 0)
+    delay_mail(monkeypatch, days=365)
     campus.wait_until_finished()
 
     attempts = [address.partition("@")[0] for address in server.attempts]
@@ -215,15 +223,17 @@ def test_changes_without_a_pause_do_not_hold_up_the_mail(campus, server, monkeyp
     wait_for(lambda: campus.ask_and_withdraw(next(names), "Guayacán") or server.messages, "a message")
 
 
-def test_old_notice_is_dropped_and_counted(campus, server, monkeypatch):
+def test_delayed_notice_is_dropped_only_after_its_meeting(campus, server, monkeypatch):
     campus.open_term("expiry", ["Olmo"])
     expired = campus.count("expired")
     with monkeypatch.context() as patch:
-        patch.setattr(sender, "EXPIRY_S", 0)
+        delay_mail(patch, days=365)
         campus.ask("Ana", "Olmo", title="Old")
         wait_for(lambda: campus.count("expired") == expired + 1, "an expired notice")
-    campus.ask("Ana", "Olmo", date(2026, 10, 15), title="New")
-    assert wait_for_mail(server, SCIENCE)["Subject"].endswith("New")
+    with monkeypatch.context() as patch:
+        delay_mail(patch, days=3)
+        campus.ask("Ana", "Olmo", date(2026, 10, 15), title="New")
+        assert wait_for_mail(server, SCIENCE)["Subject"].endswith("New")
 
 
 def test_cluster_without_notices_logs_no_position(campus, server):

@@ -6,7 +6,7 @@ from uuid import uuid4
 import click
 
 from nodes.config.cluster import ClusterConfig, ConfigError
-from nodes.config.mail import MailConfig, is_mail_address
+from nodes.config.mail import MISSING_LANGUAGE, MailConfig, is_mail_address
 from ops.commands.terminal.options import cluster_options
 from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions
@@ -46,7 +46,9 @@ def send_test_message(address: str, cluster: ClusterOptions) -> None:
     # The file may have an edit that no web interface has applied yet.
     settings = (config if cluster.config_file else load_next_start_config(cluster.directory.absolute())).mail
     if settings is None:
-        raise ConfigError("mail", "is missing; add a [mail] table with relay, sender and url to aulario.toml")
+        raise ConfigError("mail", "is missing; add a [mail] table with relay, sender, url and language to aulario.toml")
+    if settings.language is None:
+        raise ConfigError("mail.language", MISSING_LANGUAGE)
     for faculty_id in settings.faculties.keys() - config.faculty_names().keys():
         raise ConfigError(f"mail.faculties.{faculty_id}", "is not the id of a faculty; correct or remove it")
 

@@ -10,8 +10,12 @@ from ops.web.mail.notice_texts import describe_notice, describe_term_dates, lose
 from ops.web.mail.relay import Draft
 from ops.web.views.links import request_url
 from projections.rooms.domain.accounts import is_within_domain
+from projections.rooms.domain.dated_times import DatedTimes
+from projections.rooms.domain.moment import Moment
+from projections.rooms.domain.periods import Times
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries import notices
+from projections.rooms.queries.effects import net_effect
 from projections.rooms.queries.notices import FACULTY_PREFIX, OWNER_PREFIX, Notice
 
 BOOKINGS_MAX: Final = 20
@@ -40,6 +44,7 @@ class _MessageWriter:
     def __init__(self, history: RequestHistory, config: MailConfig, last_seq: int) -> None:
         self._history = history
         self._config = config
+        assert config.language is not None
         self._translate = get_page_translations(config.language)
         self._now = history.moment(last_seq)
         self._now_us = history.ts_us(last_seq)
@@ -52,8 +57,8 @@ class _MessageWriter:
         if not own_notices or self._history.directory.person(name).is_blocked:
             return None
         footer = self._translate("mail.for_owner" if len(requested) == len(own_notices) else "mail.for_instructor")
-        subject, body = self._compose(own_notices, footer, "/mi-semana", is_personal=True)
-        return Draft(address_of_person(name, self._config.domain), subject, body)
+        draft = self._compose(own_notices, footer, "/mi-semana", is_personal=True)
+        return draft._replace(address=address_of_person(name, self._config.domain))
 
     def draft_for_faculty(
         self, recipient: str, own_notices: list[Notice], configured_people: Mapping[str, Iterable[str]]
@@ -64,17 +69,15 @@ class _MessageWriter:
         faculty, path = self._history.faculties[faculty_id], f"/solicitudes?facultad={faculty_id}"
         if mailbox := config.faculties.get(faculty_id):
             footer = self._translate("mail.for_faculty", faculty=faculty)
-            yield recipient, Draft(mailbox, *self._compose(own_notices, footer, path))
+            yield recipient, self._compose(own_notices, footer, path)._replace(address=mailbox)
         elif from_lecturers := list(filter(_is_from_lecturer, own_notices)):
-            subject, body = self._compose(from_lecturers, self._translate("mail.for_staff", faculty=faculty), path)
+            draft = self._compose(from_lecturers, self._translate("mail.for_staff", faculty=faculty), path)
             directory = self._history.directory
             for address in staff_addresses(directory, configured_people, faculty_id, config.domain, self._now_us):
-                yield f"{recipient}:{address}", Draft(address, subject, body)
+                yield f"{recipient}:{address}", draft._replace(address=address)
 
-    def _compose(
-        self, own_notices: list[Notice], footer: str, list_path: str, *, is_personal: bool = False
-    ) -> tuple[str, str]:
-        """Return the subject and the body."""
+    def _compose(self, own_notices: list[Notice], footer: str, list_path: str, *, is_personal: bool = False) -> Draft:
+        """Return a message without an address."""
         translate, url = self._translate, self._config.url
         new_dates = self._describe_new_dates(own_notices)
         paragraphs = [f"{phrase}." for phrase in new_dates]
@@ -101,7 +104,9 @@ class _MessageWriter:
         if (omitted := len(described) - BOOKINGS_MAX) > 0:
             paragraphs.append(f"{translate('mail.more', count=omitted)}\n{url}{list_path}")
         paragraphs = list(dict.fromkeys(paragraphs))  # one booking can replace several
-        return self._subject_of(others, new_dates), "\n\n".join([*paragraphs, f"-- \n{footer}\n"])
+        body = "\n\n".join([*paragraphs, f"-- \n{footer}\n"])
+        relevant_for_s = max(_seconds_until_last_meeting_ends(notice, self._now) for notice in own_notices)
+        return Draft(None, self._subject_of(others, new_dates), body, relevant_for_s)
 
     def _describe_new_dates(self, own_notices: list[Notice]) -> list[str]:
         phrases: list[str] = []
@@ -117,6 +122,19 @@ class _MessageWriter:
         kind = kinds.pop() if len(kinds) == 1 else "mixed"
         name = name_with_title(own_notices[0].change.after)
         return self._translate(f"mail.subject.{kind}", count=len(own_notices), name=name)
+
+
+def _seconds_until_last_meeting_ends(notice: Notice, now: Moment) -> int:
+    """Return how long a notice matters: until the meetings that changed are over, or else all of the booking's."""
+    times: list[DatedTimes] = []
+    for effect in (net_effect(notice.change), notices.effect_of_new_dates(notice.change, now)):
+        times += [meetings.when for meetings in (*effect.removed, *effect.added)]
+        times += [move.when for move in effect.moved]
+    if not times:
+        state = notice.change.after.to_state()
+        times.append(state.dated_times(Times.of(state.requirements.hours)))
+    last = max((meeting for each in times for meeting in each.occurrences()), default=None)
+    return 0 if last is None else 86_400 * (last.day - now.day).days + 60 * (last.end - now.minute)
 
 
 def _is_from_lecturer(notice: Notice) -> bool:

@@ -28,6 +28,14 @@ _ENHANCED_STATUS: Final = re.compile(r"[ #][45]\.(\d{1,3}\.\d{1,3})(?![.\d])")
 _RECIPIENT_STATUSES: Final = ("1.1", "1.2", "1.3", "1.4", "1.6", "1.10", "2.1", "2.2")
 """The enhanced status codes (RFC 3463) for a bad destination address and for a disabled or full mailbox."""
 
+_PASSWORDS_DISABLED: Final = re.compile(r"5\.7\.30\b|authentication (is )?(disabled|not supported)", re.IGNORECASE)
+"""Microsoft 365's replies to any password. It gives the status 5.7.139 for a wrong password too."""
+
+_USE_TRUSTING_RELAY: Final = (
+    "use a relay that trusts this machine's address, and remove mail.user and mail.password_file"
+    ' (see "A relay without a password" in the manual)'
+)
+
 _UNKNOWN_RECIPIENT: Final = re.compile(
     r"(no such|unknown|invalid) (user|recipient|mailbox)|user unknown|mailbox (unavailable|full)|unroute?able address",
     re.IGNORECASE,
@@ -56,11 +64,15 @@ def _blames_recipient(reply: str) -> bool:
 
 
 class Draft(NamedTuple):
-    """The text of a message. `address` is None if the recipient's name gives no valid one."""
+    """The text of a message. `address` is None if the recipient's name gives no valid one.
+
+    `relevant_for_s` is the time from its last event until the last meeting that it concerns has ended.
+    """
 
     address: str | None
     subject: str
     body: str
+    relevant_for_s: int = 0
 
 
 def build_message(config: MailConfig, draft: Draft, identity: tuple[object, ...]) -> EmailMessage:
@@ -155,6 +167,8 @@ class Relay:
         if config.user is not None:
             if not smtp.has_extn("auth"):
                 raise MailError(f"the relay at {config.relay} takes no password; remove mail.user")
+            if not {"CRAM-MD5", "PLAIN", "LOGIN"} & set(smtp.esmtp_features["auth"].upper().split()):
+                raise MailError(f"the relay at {config.relay} accepts no passwords; {_USE_TRUSTING_RELAY}")
             smtp.login(config.user, password)
 
     @contextmanager
@@ -186,6 +200,8 @@ def _greeting_name(config: MailConfig) -> str:
 def _remedy_for(error: smtplib.SMTPResponseException) -> str:
     if error.smtp_code < 500:
         return "try again later"
+    if _PASSWORDS_DISABLED.search(_format_reply(error.smtp_code, error.smtp_error)):
+        return f"it accepts no passwords, so {_USE_TRUSTING_RELAY}"
     if isinstance(error, smtplib.SMTPAuthenticationError) or error.smtp_code in _AUTHENTICATION_FAILED:
         return "check mail.user and mail.password_file"
     if error.smtp_code == _AUTHENTICATION_REQUIRED:

@@ -10,7 +10,7 @@ from es.atomic_files import create_directory, write_file
 from ops.web.mail.relay import Draft, MailError
 
 MESSAGES_MAX: Final = 1_000
-_FORMAT: Final = 1
+_FORMAT: Final = 2
 
 _logger = logging.getLogger(__name__)
 
@@ -29,7 +29,7 @@ def _encode_message(message: OutgoingMessage) -> str:
 
 def _decode_message(data: bytes) -> OutgoingMessage:
     stored = json.loads(data)
-    if stored["format"] != _FORMAT:
+    if stored["format"] not in (1, _FORMAT):
         raise ValueError(f"unknown format {stored['format']}")
     return OutgoingMessage(stored["created_s"], tuple(stored["identity"]), Draft(**stored["draft"]))
 

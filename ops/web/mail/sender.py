@@ -23,7 +23,7 @@ from uuid import uuid4
 from es.errors import LogInUse
 from es.log.directory_lock import DirectoryLock
 from nodes.config.cluster import ClusterConfig
-from nodes.config.mail import MailConfig, split_sender
+from nodes.config.mail import MISSING_LANGUAGE, MailConfig, split_sender
 from nodes.process.jobs import JobStatus
 from nodes.rooms.clients.sender import Sender
 from nodes.rooms.wire.messages import DirectoryRequest, RegistrarAnswer, Res
@@ -41,6 +41,8 @@ from projections.rooms.queries.notices import addressed_steps, may_affect_notice
 SENT, REFUSED, NO_ADDRESS, EXPIRED = RESULTS = ("sent", "refused", "no_address", "expired")
 
 EXPIRY_S: Final = 24 * 3_600
+"""How long an unsent message is kept even if its meetings are over, or have no dates."""
+
 SAVE_EVERY: Final = 20
 """The number of messages after which the position is saved, and so the most that a crash repeats."""
 
@@ -124,6 +126,8 @@ class MailSender:
                 if mail is None or not mail.enabled:
                     continue
                 if mail != previous_mail:  # the edit may have removed the cause of a failure
+                    if previous_mail is not None and previous_mail.language is None:
+                        self.job.failing = bool(self._queue.messages)
                     self._mail = previous_mail = mail
                     self._poll_s = min(POLL_S, self._quiet_s / 4)
                     self._retry_at_s = 0.0
@@ -156,6 +160,8 @@ class MailSender:
                 # Mail has just been turned on. Without a position, a restart would lose the notices since then.
                 await self._save(self._new_position(self._history.seq, self._history.seq)._replace(is_finished=True))
             return
+        if self._mail.language is None:
+            raise MailError(f"mail.language {MISSING_LANGUAGE}")
         if position.is_finished:
             next_range = await self._find_next_range(position.last_seq)
             if next_range is None:
@@ -210,17 +216,18 @@ class MailSender:
     async def _send_range(self, position: MailPositionSaved, drafts: dict[str, Draft]) -> None:
         # Only release 0.4.0 leaves deferred recipients in a position.
         recipients = [each for each in drafts if each > position.recipient or each in position.deferred]
-        if self._age_s(position.last_seq) > EXPIRY_S:
+        age_s = self._age_s(position.last_seq)
+        unsent = {each: drafts[each] for each in recipients if not _has_expired(drafts[each], age_s)}
+        if recipients and not unsent:
             await self._save(position._replace(deferred=(), is_finished=True))
-            self.results[EXPIRED] += len(recipients)
-            return
-
-        # If the relay has just recovered, a person's earlier notices must arrive before the new one.
-        addresses = {drafts[recipient].address for recipient in recipients}
-        await self._retry([message for message in self._queue.messages if message.draft.address in addresses])
-        # Connect first, so that an interface that cannot reach the relay leaves the mail to another.
-        async with self._connect() as relay:
-            await self._send_messages(relay, position, {recipient: drafts[recipient] for recipient in recipients})
+        else:
+            # If the relay has just recovered, a person's earlier notices must arrive before the new one.
+            addresses = {draft.address for draft in unsent.values()}
+            await self._retry([message for message in self._queue.messages if message.draft.address in addresses])
+            # Connect first, so that an interface that cannot reach the relay leaves the mail to another.
+            async with self._connect() as relay:
+                await self._send_messages(relay, position, unsent)
+        self.results[EXPIRED] += len(recipients) - len(unsent)
 
     @asynccontextmanager
     async def _connect(self) -> AsyncIterator[Relay]:
@@ -298,7 +305,7 @@ class MailSender:
 
     async def _retry_if_due(self) -> None:
         for message in self._queue.messages:
-            if time.time() - message.created_s > EXPIRY_S:
+            if _has_expired(message.draft, time.time() - message.created_s):
                 self.results[EXPIRED] += 1
                 self._queue.discard(message)
         if self._queue.messages and time.monotonic() >= self._retry_at_s:
@@ -355,6 +362,10 @@ class MailSender:
 
     def _age_s(self, seq: int) -> float:
         return max(0.0, time.time() - self._history.ts_us(seq) / 1_000_000)
+
+
+def _has_expired(draft: Draft, age_s: float) -> bool:
+    return age_s > max(EXPIRY_S, draft.relevant_for_s)
 
 
 async def _call_in_thread[Result](function: Callable[..., Result], *arguments: Any) -> Result:

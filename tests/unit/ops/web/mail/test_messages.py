@@ -1,6 +1,7 @@
 """The recipients and contents of the messages about a range of events."""
 
 from dataclasses import replace
+from datetime import timedelta
 from email import message_from_bytes, policy
 
 import pytest
@@ -286,3 +287,13 @@ def test_faculty_hears_of_a_requesters_cancellation_only_after_an_approval(campu
     campus.run(Release("Thesis defense", 1, FACULTY, "ill", attribution=Attribution("Ana", PROXY, role="requester")))
     subjects = {name: draft.subject for name, draft in campus.mail().items()}
     assert subjects == ({FACULTY: "Room booking cancelled: Thesis defense"} if needs_approval else {})
+
+
+def test_message_is_relevant_until_its_last_changed_meeting_ends():
+    campus = Campus()
+    campus.book_course()
+    campus.mail()
+    campus.move(first="2026-09-07", last="2026-09-14")
+    assert campus.mail()["faculty:1"].relevant_for_s == timedelta(days=13).total_seconds()
+    campus.ask(day="2026-09-03")
+    assert campus.mail()["faculty:1"].relevant_for_s == timedelta(days=2, hours=2).total_seconds()

@@ -54,13 +54,39 @@ def strict_server(tmp_path):
 
 
 def test_message_is_sent_after_starttls_and_a_password(send, strict_server):
-    status, output = send(strict_server.settings(CA, ACCOUNT, 'faculties.1 = "a@example.edu"', security="starttls"))
+    settings = strict_server.settings(CA, ACCOUNT, 'faculties.1 = "a@example.edu"', security="starttls")
+    status, output = send(settings.replace('language = "en"', 'language = "es"'))
     assert status == 0, output
     [message] = strict_server.sent_to(ANA)
     assert message.was_encrypted
     assert (message["From"], message["Subject"]) == ("rooms@example.edu", "Mensaje de prueba de Aulario")
     assert "no mailbox for" in output
     assert ("(1)" in output, "(2)" in output) == (False, True)
+
+
+def test_language_must_be_chosen(send):
+    status, output = send(MailServer().settings().replace('language = "en"', ""))
+    assert status == 2 and "mail.language: is missing" in output
+
+
+@pytest.mark.parametrize(
+    ("reply", "remedy"),
+    [
+        ("550 5.7.30 Basic authentication is not supported for Client Submission.", "A relay without a password"),
+        ("535 5.7.139 Authentication unsuccessful, basic authentication is disabled.", "A relay without a password"),
+        ("535 5.7.139 SmtpClientAuthentication is disabled for the Tenant.", "A relay without a password"),
+        ("535 5.7.139 Authentication unsuccessful, the user credentials were incorrect.", "check mail.user"),
+    ],
+)
+def test_relay_that_refuses_all_passwords_is_told_from_a_wrong_password(send, tmp_path, reply, remedy):
+    refusal = AuthResult(success=False, handled=False, message=reply)
+    with mail_server(tls_context=server_context(tmp_path), authenticator=lambda *_: refusal) as server:
+        assert remedy in send(server.settings(CA, ACCOUNT, security="starttls"))[1]
+
+
+def test_relay_without_a_mechanism_for_passwords_is_reported(send, tmp_path):
+    with mail_server(tls_context=server_context(tmp_path), auth_exclude_mechanism=["LOGIN", "PLAIN"]) as server:
+        assert "accepts no passwords" in send(server.settings(CA, ACCOUNT, security="starttls"))[1]
 
 
 def test_message_is_sent_over_tls_only_to_a_trusted_relay(send, tmp_path):

@@ -11,7 +11,6 @@ from ops.web.mail.retry_queue import OutgoingMessage, RetryQueue
 
 FIRST = OutgoingMessage(1.5, ("c", 3, 4, "owner:ana"), Draft("ana@example.edu", "Cálculo", "Approved\n"))
 SECOND = FIRST._replace(created_s=2.5, identity=("c", 5, 6, "owner:ana"))
-SAMPLE = Path(__file__).with_name("retry-queue-format-1")
 
 
 def reopened(directory):
@@ -31,12 +30,14 @@ def test_queue_is_bounded_and_keeps_its_order(tmp_path, monkeypatch):
     assert reopened(tmp_path).messages == [SECOND]
 
 
-def test_stored_sample_is_read_and_unreadable_files_are_skipped(tmp_path, caplog):
-    [sample] = SAMPLE.iterdir()
+@pytest.mark.parametrize(("number", "relevant_for_s"), [(1, 0), (2, 7_200)])
+def test_stored_sample_is_read_and_unreadable_files_are_skipped(tmp_path, caplog, number, relevant_for_s):
+    [sample] = Path(__file__).with_name(f"retry-queue-format-{number}").iterdir()
+    message = FIRST._replace(draft=FIRST.draft._replace(relevant_for_s=relevant_for_s))
     shutil.copy(sample, tmp_path)
     (tmp_path / "torn.json").write_text(sample.read_text()[:20])
-    (tmp_path / "newer.json").write_text(sample.read_text().replace('"format": 1', '"format": 2'))
-    assert reopened(tmp_path).messages == [FIRST]
-    assert "unknown format 2" in caplog.text
-    reopened(tmp_path).discard(FIRST)
+    (tmp_path / "newer.json").write_text(sample.read_text().replace(f'"format": {number}', '"format": 3'))
+    assert reopened(tmp_path).messages == [message]
+    assert "unknown format 3" in caplog.text
+    reopened(tmp_path).discard(message)
     assert {path.stem for path in tmp_path.iterdir()} == {"torn", "newer"}
