@@ -134,7 +134,7 @@ def _from_allocations():
 
 
 def _from_feed(history, kind, name):
-    feed = render_feed_calendar(select_feed_sections(history, kind, name), name)
+    feed = render_feed_calendar(select_feed_sections(history, kind, name), name).content
     return map(_time_of_event, re.findall(rb"BEGIN:VEVENT.*?END:VEVENT", feed, re.DOTALL))
 
 

@@ -297,7 +297,7 @@ def check_page_and_feed(history, account, timetable):
     entries = [(each.meeting.day, each.meeting.start // 60, each.rooms) for each in week.entries() if each.takes_place]
     assert [each[:2] for each in entries] == listed
     assert sorted(entries) == sorted(timetable)
-    feed = Calendar.from_ical(render_feed_calendar(select_feed_sections(history, "person", account), "feed"))
+    feed = Calendar.from_ical(render_feed_calendar(select_feed_sections(history, "person", account), "feed").content)
     starts = [(event.start.astimezone(display_zone()), event["LOCATION"]) for event in feed.events]
     events = [(start.date(), start.hour, "" if "No room" in room else room) for start, room in starts]
     assert sorted(events) == sorted(timetable)

@@ -25,6 +25,7 @@ class Reply(NamedTuple):
     location: str
     text: str
     etag: str
+    headers: tuple[tuple[bytes, bytes], ...]
 
 
 class PublicSite:
@@ -41,7 +42,7 @@ class PublicSite:
         self.parts = [app.build_app(config, directory, self.follower) for app in (rooms_app, api_app)]
         self.app, _ = build_asgi_app(self.parts, self.people)
 
-    def send(self, url, method="GET", body="", **headers):
+    def send(self, url, method="GET", body="", scheme="http", **headers):
         for batch in self.campus.batches:
             if batch.first_seq > self.follower.history.seq:
                 self.follower.history.apply(batch)
@@ -51,7 +52,7 @@ class PublicSite:
         scope = {
             "type": "http",
             "method": method,
-            "scheme": "http",
+            "scheme": scheme,
             "path": unquote(path),
             "raw_path": path.encode(),
             "query_string": quote(query, safe="=&%+:").encode(),
@@ -67,7 +68,8 @@ class PublicSite:
         asyncio.run(self.app(scope, incoming.get, collect))
         text = b"".join(message.get("body", b"") for message in messages).decode()
         headers = {name.decode(): value.decode() for name, value in messages[0]["headers"]}
-        return Reply(messages[0]["status"], headers.get("location", ""), text, headers.get("etag", ""))
+        all_headers = tuple(messages[0]["headers"])
+        return Reply(messages[0]["status"], headers.get("location", ""), text, headers.get("etag", ""), all_headers)
 
 
 def campus_with(secret, seats):

@@ -233,8 +233,9 @@ def test_the_feed_of_an_https_site_has_no_unencrypted_link(site, lecturer, visit
         lecturer, "request", lambda method, url, body, headers: request(method, url, body, headers | https)
     )
     lecturer.click("Add to my calendar")
-    assert lecturer.link("Open in my calendar app")["href"] == lecturer.value("#enlace").replace("https:", "webcals:")
+    assert lecturer.link("Subscribe")["href"] == lecturer.value("#enlace").replace("https:", "webcals:")
     assert "iPhone" in lecturer.text("main")
+    assert not lecturer.count("[href^='webcal:']")
     visit.check_look(lecturer, "my-feed-https")
 
 
@@ -254,7 +255,7 @@ def test_feed_address_is_copied_or_else_selected(site, course, visit):
 def test_the_feed_follows_changes_and_ends_only_when_it_is_replaced(site, course, lecturer):
     lecturer.click("Add to my calendar")
     url, application = lecturer.value("#enlace"), Client(site.url)
-    assert lecturer.link("Open in my calendar app")["href"] == url.replace("http:", "webcal:")
+    assert lecturer.link("Subscribe")["href"] == url.replace("http:", "webcal:")
     feed = application.get(url).text
     assert feed.count("SUMMARY:") == feed.count(f"SUMMARY:{course.name}\r") == 2 * 14 - 1  # 14 weeks, one holiday
     assert "@" not in feed

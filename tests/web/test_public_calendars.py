@@ -42,7 +42,14 @@ def test_week_offers_a_subscription_its_address_and_a_download(campus):
         offer = parse(campus.get("/semana", {"host": host}, grupo=ALGEBRA, fecha=TODAY)).find("#subscription")
         assert offer.link("Subscribe")["href"] == f"webcal://{host}{path}"
         assert offer.value("Link to the calendar") == f"http://{host}{path}"
-        assert offer.link("Download")["href"] == path
+        assert offer.link("Download")["href"] == f"{path}&completo=si"
+
+
+def test_https_site_has_a_button_for_each_reading_of_webcal(campus):
+    path = "/horario/semana.ics?grupo=Algebra+A"
+    offer = parse(campus.site.send("/horario/semana?grupo=Algebra+A", scheme="https")).find("#subscription")
+    assert offer.link("Subscribe on iPhone, iPad or Mac")["href"] == f"webcal://localhost{path}"
+    assert offer.link("Subscribe on Android or Windows")["href"] == f"webcals://localhost{path}"
 
 
 def test_events_have_the_uids_of_release_0_10(campus):
@@ -79,7 +86,7 @@ def test_sequence_rises_when_a_meeting_loses_its_room_or_the_room_is_renamed(cam
 
 def test_secret_feeds_agree_that_a_meeting_has_no_room(campus):
     def locations(kind, name):
-        feed = render_feed_calendar(select_feed_sections(RequestHistory.of(campus.batches), kind, name), name)
+        feed = render_feed_calendar(select_feed_sections(RequestHistory.of(campus.batches), kind, name), name).content
         return [event.get("LOCATION") for event in Calendar.from_ical(feed).walk("VEVENT")]
 
     campus.correct(changes=(PlacementChange(1, ALGEBRA, "A1", ""),), allow_unplaced=True, **on("2027-03-15"))

@@ -188,7 +188,8 @@ def new(room: str | None, building: str | None, program: str | None, directory: 
     """Publish the meetings of ROOM, a building or a program, and print the feed's URL.
 
     The URL needs no sign-in and is shown only once. The feed covers every open term that has dates and is
-    published, so a subscription continues into the next term.
+    published, so a subscription continues into the next term. A feed that would exceed 1 MB has only the weeks
+    around today.
 
     \b
     Examples:

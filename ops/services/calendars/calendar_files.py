@@ -4,17 +4,18 @@ Importing `icalendar` takes a tenth of a second, so import this module only when
 """
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from datetime import UTC, date, datetime, time, timedelta
 from functools import cache
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from icalendar import Calendar, Timezone, TimezoneStandard, vDDDLists, vDDDTypes, vDuration, vInt, vRecur, vText
 from icalendar.parser import Contentline
 
-from ops.config.time_zone import local_interval
+from ops.config.time_zone import local_interval, today
 from ops.services.calendars.calendar_events import CalendarEvent, build_dated_events, build_weekly_events
-from ops.services.calendars.calendar_sections import TermSections
+from ops.services.calendars.calendar_sections import ChangeStamp, TermSections
+from ops.services.calendars.feed_window import FEED_BYTES_MAX, select_nearest_events
 from ops.text.formatting import printable_text
 from projections.rooms.domain.meeting_times import DAYS
 
@@ -23,6 +24,15 @@ _REFRESH_HOURS: Final = 1
 _LINE_BYTES_MAX: Final = 75
 _PLAIN_UID: Final = re.compile(rf"[A-Za-z0-9-]{{1,{_LINE_BYTES_MAX - len('UID:')}}}")
 _END: Final = b"END:VCALENDAR\r\n"
+_NOTICE_BYTES_MAX: Final = 2_000
+"""Space for the description and the event that mark a limited feed."""
+
+
+class FeedFile(NamedTuple):
+    """A feed's content. If it was too large for all its events, `days` are the first and last day that it has."""
+
+    content: bytes
+    days: tuple[date, date] | None = None
 
 
 def render_dated_calendar(terms: Iterable[TermSections]) -> bytes:
@@ -33,7 +43,7 @@ def render_dated_calendar(terms: Iterable[TermSections]) -> bytes:
     return _render_icalendar(_EventWriter(in_utc=True).write(_all_dated_events(terms)))
 
 
-def render_feed_calendar(terms: Iterable[TermSections], name: str) -> bytes:
+def render_feed_calendar(terms: Iterable[TermSections], name: str) -> FeedFile:
     """Return `render_dated_calendar` for a subscription with the title `name`.
 
     It omits cancelled events: a subscription drops what is missing, and some applications show them as ordinary ones.
@@ -41,8 +51,33 @@ def render_feed_calendar(terms: Iterable[TermSections], name: str) -> bytes:
     return render_subscription((event for event in _all_dated_events(terms) if not event.is_cancelled), name)
 
 
-def render_subscription(events: Iterable[CalendarEvent], name: str) -> bytes:
-    return _render_icalendar(_EventWriter(in_utc=True).write(events), name)
+def render_subscription(events: Iterable[CalendarEvent], name: str, *, is_complete: bool = False) -> FeedFile:
+    """Return a feed. Unless it must be complete, it has only as many days around today as fit in FEED_BYTES_MAX."""
+    all_events = list(events)
+    encoded = list(_EventWriter(in_utc=True).write(all_events))
+    content = _render_icalendar(encoded, name)
+    if is_complete or len(content) < FEED_BYTES_MAX:
+        return FeedFile(content)
+    return _render_limited_feed(all_events, encoded, name)
+
+
+def _render_limited_feed(events: Sequence[CalendarEvent], encoded: Sequence[bytes], name: str) -> FeedFile:
+    day = today()
+    free_bytes = FEED_BYTES_MAX - len(_render_icalendar((), name)) - _NOTICE_BYTES_MAX
+    selected = set(select_nearest_events(events, list(map(len, encoded)), day, free_bytes))
+    days = [events[position].day for position in selected]
+    first, last = min(days), max(days)
+    # A calendar application does not state its user's language.
+    description = f"Solo del {first} al {last} / Only from {first} to {last}"
+    content = [encoded[position] for position in sorted(selected)]
+    omitted_days = {event.day for position, event in enumerate(events) if position not in selected}
+    if later_days := [omitted for omitted in omitted_days if omitted >= last]:
+        # Few applications show the description, and the later days would look free.
+        stamp = ChangeStamp(0, int(datetime.combine(day, time(), UTC).timestamp()) * 1_000_000)
+        summary = f"Calendario incompleto / Incomplete calendar ({description})"
+        notice = CalendarEvent(f"aulario-limit-{day:%Y%m%d}", min(later_days), None, (), summary=summary, stamp=stamp)
+        content += _EventWriter(in_utc=True).write([notice])
+    return FeedFile(_render_icalendar(content, name, description), (first, last))
 
 
 def _all_dated_events(terms: Iterable[TermSections]) -> Iterator[CalendarEvent]:
@@ -60,7 +95,7 @@ def render_weekly_calendar(term: TermSections, first: date, last: date) -> bytes
     return _render_icalendar(_EventWriter(in_utc=False).write(events))
 
 
-def _render_icalendar(events: Iterable[bytes], name: str | None = None) -> bytes:
+def _render_icalendar(events: Iterable[bytes], name: str | None = None, description: str = "") -> bytes:
     calendar = Calendar()
     content = list(events)
     calendar.add("version", "2.0")
@@ -70,6 +105,10 @@ def _render_icalendar(events: Iterable[bytes], name: str | None = None) -> bytes
         # Applications that follow RFC 7986 read the first property, and Outlook the second.
         calendar.add("refresh-interval", vDuration(timedelta(hours=_REFRESH_HOURS)), parameters={"VALUE": "DURATION"})
         calendar.add("x-published-ttl", f"PT{_REFRESH_HOURS}H")
+    if description:
+        # The first property is from RFC 7986. Google and Apple read the second.
+        calendar.add("description", vText(description))
+        calendar.add("x-wr-caldesc", vText(description))
     if not content:
         calendar.add_component(
             _utc_timezone_component()

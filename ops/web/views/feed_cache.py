@@ -9,10 +9,12 @@ from typing import Final
 
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
+from starlette.responses import Response
 
 from ops.cluster.grants.model import AccessGrant
 from ops.config.time_zone import is_zone_unknown, today, zone_name
 from ops.services.calendars.calendar_sections import TermSections, personal_feed_bookings, select_feed_sections
+from ops.web.conditional_requests import matches_etag, revalidation_headers
 from ops.web.forked_workers import ForkedWorkerPool
 from ops.web.server import translations_for
 from projections.rooms.directory.grants import PERSON
@@ -45,8 +47,9 @@ class FeedCache:
 
     async def get_etag_and_content(self, feed: AccessGrant, tag: str, workers: ForkedWorkerPool) -> tuple[str, bytes]:
         """Return the ETag and content of a feed that had the ETag `tag` just now."""
-        if tag in self._contents_by_etag:
-            return tag, self._contents_by_etag[tag]
+        for current_tag in (tag, limited_feed_tag(tag)):
+            if current_tag in self._contents_by_etag:
+                return current_tag, self._contents_by_etag[current_tag]
         preload_calendar_library()
         tag, content = await self._run(self._render_feed, feed, workers)
         _store_with_eviction(self._contents_by_etag, tag, content, _CONTENTS_MAX)
@@ -67,8 +70,26 @@ class FeedCache:
     def _render_feed(self, feed: AccessGrant) -> tuple[str, bytes]:
         terms = select_feed_sections(self._history, feed.subject, feed.name)
         subject = "Aulario" if feed.subject == PERSON else feed.name  # no feed reveals an account
-        content = render_feed_calendar(terms, calendar_title(self._university, subject))
-        return _entity_tag(terms, feed.name, self._university), content
+        tag = _entity_tag(terms, feed.name, self._university)
+        limited_tag = limited_feed_tag(tag)  # before rendering, in case midnight passes
+        content, days = render_feed_calendar(terms, calendar_title(self._university, subject))
+        return limited_tag if days else tag, content
+
+
+def limited_feed_tag(tag: str) -> str:
+    """Return the ETag of a feed that has only the days around today, given that of the complete feed."""
+    return f'{tag[:-1]}-{today():%Y%m%d}"'
+
+
+def not_modified_response(request: Request, tag: str) -> Response | None:
+    """Return a 304 if the client has the complete feed with this ETag, or today's part of it.
+
+    Only rendering shows whether a feed is limited, but the client's ETag records the result.
+    """
+    for current_tag in (tag, limited_feed_tag(tag)):
+        if matches_etag(request, current_tag):
+            return Response(None, 304, revalidation_headers(current_tag))
+    return None
 
 
 def calendar_title(university: str, subject: str) -> str:

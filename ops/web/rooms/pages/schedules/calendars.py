@@ -17,21 +17,24 @@ from starlette.requests import Request
 from starlette.responses import PlainTextResponse, RedirectResponse, Response
 
 from ops.cluster.grants.model import FEED_PATH, AccessGrant, hash_secret
+from ops.config.time_zone import is_zone_unknown
 from ops.services.calendars.calendar_sections import (
     BUILDING,
     PROGRAM,
     ROOM,
     TermSections,
+    select_feed_sections,
     select_sections,
     terms_shown_in_feeds,
 )
+from ops.text.dates import date_range_with_year_in_words
 from ops.text.former_names import rename_in_words
 from ops.text.term_labels import term_label
 from ops.web.actions.commands import operator_principal
 from ops.web.actions.page_action import PageAction
 from ops.web.actions.revocations import revoke_grants
 from ops.web.authentication import UserSessions
-from ops.web.conditional_requests import matches_etag, revalidation_headers
+from ops.web.conditional_requests import revalidation_headers
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.new_secrets import NewSecrets
@@ -39,12 +42,23 @@ from ops.web.routes import Access, PageRoute
 from ops.web.server import get_site_context, render_template, translations_for
 from ops.web.sessions import LOCAL_ONLY, current_user, signed_in_user
 from ops.web.views.downloads import attachment_response
-from ops.web.views.feed_cache import MEDIA_TYPE, FeedCache, preload_calendar_library, require_zone_for_calendar
+from ops.web.views.feed_cache import (
+    MEDIA_TYPE,
+    FeedCache,
+    calendar_title,
+    not_modified_response,
+    preload_calendar_library,
+    require_zone_for_calendar,
+)
 from ops.web.views.room_map import RoomMapBuilder, room_map_for_request
 from projections.rooms.directory.grants import FEED
 from projections.rooms.domain.term_calendar import InvalidDates
 from projections.rooms.queries.room_lookup import find_name_in_term
-lazy from ops.services.calendars.calendar_files import render_dated_calendar, render_weekly_calendar
+lazy from ops.services.calendars.calendar_files import (
+    render_dated_calendar,
+    render_feed_calendar,
+    render_weekly_calendar,
+)
 
 PATH: Final = "/aulas/calendario"
 DOWNLOAD: Final = "/aulas/semana.ics"
@@ -103,6 +117,14 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, university:
     def current_subject(feed: AccessGrant, term: str) -> tuple[str, str]:
         return feed.subject, find_name_in_term(history, term, feed.name) if feed.subject == ROOM else feed.name
 
+    def describe_feed_dates(request: Request, selection: _Selection) -> str:
+        """Return the dates to which the selection's feed is limited today, or "" if it is complete."""
+        if selection.feed_subject is None or is_zone_unknown():
+            return ""
+        kind, name = selection.feed_subject
+        days = render_feed_calendar(select_feed_sections(history, kind, name), calendar_title(university, name)).days
+        return date_range_with_year_in_words(*days, translations_for(request)) if days else ""
+
     def render_page(request: Request, selection: _Selection, status: int = 200, **values: Any) -> Response:
         is_operator = operator_principal(current_user(request)) is not None
         all_feeds = get_site_context(request).sessions.grants.list_valid_grants(FEED) if is_operator else []
@@ -115,6 +137,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, university:
             status,
             selection=selection,
             feeds=feeds,
+            feed_dates=describe_feed_dates(request, selection),
             rename_note=rename_in_words(history, requested_room, selection.term, translations_for(request)),
             is_operator=is_operator,
             has_feed_terms=bool(terms_shown_in_feeds(history, next(iter(selection.names), None))),
@@ -123,6 +146,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, university:
 
     async def show_calendar_page(request: Request) -> Response:
         feed_url, is_gone = new_feeds.take(request)  # here, because a worker's changes to memory are lost
+        preload_calendar_library()
         return await get_site_context(request).page_workers.render_in_worker(
             lambda: render_page(request, read_selection(request), feed_url=feed_url, is_secret_gone=is_gone)
         )
@@ -182,11 +206,11 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, university:
             return PlainTextResponse("This calendar does not exist or was revoked.", 404)
         require_zone_for_calendar(request)
         workers = get_site_context(request).download_workers
-        headers = revalidation_headers(await feed_cache.entity_tag(sections, workers))
-        if matches_etag(request, headers["ETag"]):
-            return Response(None, 304, headers)
-        headers["ETag"], content = await feed_cache.get_etag_and_content(sections, headers["ETag"], workers)
-        return Response(content, 200, headers, MEDIA_TYPE)
+        tag = await feed_cache.entity_tag(sections, workers)
+        if (response := not_modified_response(request, tag)) is not None:
+            return response
+        tag, content = await feed_cache.get_etag_and_content(sections, tag, workers)
+        return Response(content, 200, revalidation_headers(tag), MEDIA_TYPE)
 
     return [
         PageRoute(PATH, show_calendar_page, Access.STAFF),

@@ -15,12 +15,18 @@ from ops.services.calendars.calendar_sections import PROGRAM, ROOM, SECTION, ter
 from ops.services.calendars.class_bookings import was_ever_published
 from ops.services.calendars.public_events import select_public_events
 from ops.text.term_labels import term_label
-from ops.web.conditional_requests import matches_etag, revalidation_headers
+from ops.web.conditional_requests import revalidation_headers
 from ops.web.server import get_site_context, translations_for
 from ops.web.views import links
 from ops.web.views.booking_limits import terms_being_prepared
 from ops.web.views.downloads import attachment_response
-from ops.web.views.feed_cache import MEDIA_TYPE, calendar_title, require_zone_for_calendar
+from ops.web.views.feed_cache import (
+    MEDIA_TYPE,
+    calendar_title,
+    limited_feed_tag,
+    not_modified_response,
+    require_zone_for_calendar,
+)
 from ops.web.views.room_map import RoomMapBuilder
 from ops.web.views.schedule_blocks import Audience
 from ops.web.views.schedule_context import requested_day, requested_term
@@ -50,7 +56,7 @@ def render_calendar_file(
     request: Request,
     history: RequestHistory,
     map_builder: RoomMapBuilder,
-    _audience: Audience,
+    audience: Audience,
     cache: VersionedCache = NO_CACHE,
 ) -> Response:
     """Return the meetings of the week's subjects in the chosen term, or else in all terms that feeds show.
@@ -74,14 +80,18 @@ def render_calendar_file(
     suffix = f" {term_label(chosen_term, translations_for(request))}" if chosen_term else ""
     title = calendar_title(get_site_context(request).university, ", ".join(names) + suffix)
     digest = sha256(repr((zone_name(), title, [part.digest for part in parts])).encode()).hexdigest()
-    headers = revalidation_headers(f'"{digest[:32]}"')
-    if matches_etag(request, headers["ETag"]):
-        return Response(None, 304, headers)
+    tag = f'"{digest[:32]}"'
+    if (response := not_modified_response(request, tag)) is not None:
+        return response
+    limited_tag = limited_feed_tag(tag)
     # Cross-listed sections share all their events, and the sections of a course share its exams.
     events = dict.fromkeys(event for part in parts for event in part.events)
     file_name = names[0] if len(names) == 1 else "horario"
-    response = attachment_response(f"{file_name}{suffix}.ics", render_subscription(events, title), MEDIA_TYPE)
-    response.headers.update(headers)
+    # A requester's calendar needs a session, so it is always a download.
+    is_download = request.query_params.get("completo") == "si" or not audience.is_visitor
+    content, days = render_subscription(events, title, is_complete=is_download)
+    response = attachment_response(f"{file_name}{suffix}.ics", content, MEDIA_TYPE)
+    response.headers.update(revalidation_headers(limited_tag if days else tag))
     return response
 
 

@@ -33,7 +33,8 @@ def weekly(campus):
 
 
 def feed(campus, room):
-    return events_of(render_feed_calendar(select_feed_sections(RequestHistory.of(campus.batches), "room", room), room))
+    terms = select_feed_sections(RequestHistory.of(campus.batches), "room", room)
+    return events_of(render_feed_calendar(terms, room).content)
 
 
 def release(campus, name):
