@@ -20,6 +20,7 @@ from uvicorn.protocols.http.h11_impl import H11Protocol
 from uvicorn.protocols.websockets.websockets_sansio_impl import WebSocketsSansIOProtocol
 
 from es.file_descriptors import RESERVED, available_descriptors
+from ops.web.render_throttle import RenderThrottle
 
 CONNECTIONS_MAX: Final = 4_000
 REQUEST_WITHIN_S: Final = 30
@@ -84,7 +85,8 @@ class WebSocketConnection(WebSocketsSansIOProtocol):
 class HttpConnectionLimiter:
     """Serve listening sockets with uvicorn's HTTP protocol, which gets the `protocol_arguments`."""
 
-    def __init__(self, **protocol_arguments: Any) -> None:
+    def __init__(self, render_throttle: RenderThrottle, **protocol_arguments: Any) -> None:
+        self._render_throttle = render_throttle
         self._loop = asyncio.get_running_loop()
         self._protocol_arguments = protocol_arguments
         self._listeners: dict[socket.socket, Callable[[], ssl.SSLContext] | None] = {}
@@ -150,6 +152,9 @@ class HttpConnectionLimiter:
         if client.family != socket.AF_UNIX:
             client.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, _UNREAD_RESPONSE_MS)
 
+        # A proxy opens a connection for each request of the staff, and the path is unknown until the handshake ends.
+        end_priority = self._render_throttle.begin_priority()
+
         async def connect() -> None:
             try:
                 await self._loop.connect_accepted_socket(lambda: connection, client, ssl=tls)
@@ -157,6 +162,8 @@ class HttpConnectionLimiter:
                 # The handshake failed, and asyncio has closed the socket. The traceback is part of a reference
                 # cycle, which would keep the TLS buffers until the next full garbage collection.
                 error.__traceback__ = None
+            finally:
+                end_priority()
 
         task = self._loop.create_task(connect())
         self._handshakes.add(task)

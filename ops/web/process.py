@@ -32,8 +32,10 @@ from ops.web.live_updates import LiveUpdateHub
 from ops.web.mail.sender import MailSender
 from ops.web.monitoring import serve_monitoring_endpoints
 from ops.web.readiness import ReadinessMiddleware
+from ops.web.render_throttle import RenderThrottle, StaffPriorityMiddleware
 from ops.web.response_times import ResponseTimeMiddleware
 from ops.web.rooms.app import build_app
+from ops.web.rooms.pages.schedules import public_timetable
 from ops.web.security_middleware import with_proxy_scheme
 from ops.web.server import WebApp, build_asgi_app, compile_templates, use_template_cache
 from ops.web.temporary_failures import TemporaryFailureMiddleware
@@ -69,19 +71,21 @@ class _WebServer(uvicorn.Server):
         https: HttpsListener | None,
         mail: MailSender,
         watcher: SettingsWatcher,
+        render_throttle: RenderThrottle,
     ) -> None:
         super().__init__(config)
         self._live_update_hub = hub
         self._https = https
         self._mail = mail
         self._settings_watcher = watcher
+        self._render_throttle = render_throttle
         self._mail_task: asyncio.Task[None] | None = None
         self._wake_main_loop: Callable[[], object] | None = None
 
     async def startup(self, sockets: list[socket.socket] | None = None) -> None:
         await super().startup([])
         self._limiter = HttpConnectionLimiter(
-            config=self.config, server_state=self.server_state, app_state=self.lifespan.state
+            self._render_throttle, config=self.config, server_state=self.server_state, app_state=self.lifespan.state
         )
         if not self.started:
             return
@@ -188,13 +192,17 @@ def serve(
     people = UserSessions(config, directory, FollowedGrantLog(config, follower))
     certificate = https.certificate if https else None
     parts = _build_apps(directory, config, follower)
-    app, hub = build_asgi_app(parts, people, config.web.hosts, certificate.names if certificate else list)
+    render_throttle = RenderThrottle()
+    app, hub = build_asgi_app(
+        parts, people, config.web.hosts, certificate.names if certificate else list, render_throttle
+    )
     use_template_cache(parts, directory)
     has_peers = spans_machines(config)
     if has_peers:  # a standby serves its first page during a failover, and compiling it would block every request
         compile_templates(parts)
     app = ReadinessMiddleware(app, people, follower, config, has_peers)
     app = TemporaryFailureMiddleware(app, is_stopping=lambda: server.should_exit)
+    app = StaffPriorityMiddleware(app, render_throttle, public_timetable.PATH)
     app = timed_app = ResponseTimeMiddleware(app)
     if interface.socket is not None:
         app = with_proxy_scheme(app)
@@ -216,7 +224,7 @@ def serve(
     )
     mail = MailSender(config, directory, follower)
     watcher = SettingsWatcher("web", directory, apply=partial(_apply_settings, config, directory, people))
-    server = _WebServer(settings, hub, https, mail, watcher)
+    server = _WebServer(settings, hub, https, mail, watcher, render_throttle)
     monitoring = serve_monitoring_endpoints(
         config, directory, interface, follower, timed_app, certificate, mail, watcher.status, people.oidc
     )

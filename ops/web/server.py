@@ -39,6 +39,7 @@ from ops.web.error_pages import ErrorPages
 from ops.web.forked_workers import ForkedWorkerPool
 from ops.web.grant_forwarding import forward_grants_to_primary
 from ops.web.live_updates import Freshness, LiveUpdateHub, UpdatesMissed, freshness_to_dict
+from ops.web.render_throttle import RenderThrottle
 from ops.web.requester_routes import RequesterRoutes
 from ops.web.routes import Access, PageRoute, StreamRoute, check_access_declared
 from ops.web.security_middleware import add_security_middleware, is_api_call
@@ -121,6 +122,7 @@ class SiteContext:
 
     apps: Sequence[WebApp]
     sessions: UserSessions
+    render_throttle: RenderThrottle = field(default_factory=RenderThrottle)
     hub: LiveUpdateHub = field(init=False)
     templates: Environment = field(init=False)
     # Separate pools, so that no page waits for a download.
@@ -148,9 +150,10 @@ def build_asgi_app(
     people: UserSessions,
     hosts: Iterable[str] = (),
     get_certificate_names: Callable[[], list[str]] = list,
+    render_throttle: RenderThrottle | None = None,
 ) -> tuple[ASGIApp, LiveUpdateHub]:
     """Return the ASGI application and its live update hub. It accepts the local and the given host names."""
-    site = SiteContext(parts, people)
+    site = SiteContext(parts, people, render_throttle or RenderThrottle())
     exempt_prefixes = [part.own_authentication_path for part in parts if part.own_authentication_path]
     exempt_prefixes += [f"{part.public_path}/" for part in parts if part.public_path]
     timetable_path = next((part.public_path for part in parts if part.public_path), None)

@@ -27,13 +27,14 @@ class Relay(BaseHTTPRequestHandler):
                 super().handle()
 
     def end_headers(self):
-        self.server.connection_headers.append(self.headers["Connection"])
+        self.server.request_headers.append(self.headers)
         super().end_headers()
 
     def do_GET(self):
         self.server.gets.append((self.path, self.headers["Authorization"]))
         self.send_response(self.server.ready_status)
         self.send_header("Content-Type", self.server.content_type)
+        self.send_header("Cache-Control", "max-age=300")
         if self.server.forwards_health_checks:
             self.send_header("Aulario-Position", "1")
         self.end_headers()
@@ -78,7 +79,7 @@ def start_relay(api):
         server = resources.enter_context(ThreadingHTTPServer(("127.0.0.1", 0), Relay))
         server.api, server.faults, server.paths = api, list(faults), []
         server.gets, server.ready_status, server.forwards_health_checks = [], 200, True
-        server.handshake_s, server.connection_headers = 0, []
+        server.handshake_s, server.request_headers = 0, []
         server.content_type = "text/plain"
         server.is_stopping = threading.Event()
         server.url = f"{'https' if tls else 'http'}://127.0.0.1:{server.server_port}"

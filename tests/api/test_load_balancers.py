@@ -14,6 +14,7 @@ from tests.api.relays import start_relay as start_relay
 from tests.api.relays import token as token
 from tests.api.writing import writer as writer
 from tests.certificates import client_context
+from tests.process.running_cluster import wait_for
 from tests.waiting import WITHIN_S
 from tests.web.nginx import HOST, documented_config, start_nginx
 
@@ -146,18 +147,53 @@ def test_busy_machine_gets_a_last_attempt_and_keeps_other_requests(http, relays,
     assert [path for path, _ in first.gets] == ["/hoy"]
 
 
-def test_every_request_closes_its_connection(url, http, relays, token, tmp_path, term):
+def connection_headers(relays):
+    return {headers["Connection"] for relay in relays for headers in relay.request_headers}
+
+
+def test_every_request_outside_the_public_timetable_closes_its_connection(url, http, relays, token, tmp_path, term):
     """A newer nginx would reuse an open connection, to which the connect timeout does not apply."""
-    for path in ("/hoy", "/horario", "/calendario/code.ics", "/api/rooms", "/readyz"):
+    for path in ("/hoy", "/horarios", "/calendario/code.ics", "/api/rooms", "/readyz"):
         http.get(path)
     first, second = relays
     first.faults, second.faults = [503, 503], [503, 503]
     http.delete(book(http, term, term).url)
     import_rows(url, token, tmp_path, term)
-    assert {*first.connection_headers, *second.connection_headers} == {"close"}
+    assert connection_headers(relays) == {"close"}
 
     http.get("/vivo", headers={"Connection": "keep-alive, Upgrade", "Upgrade": "websocket"})
-    assert "upgrade, close" in first.connection_headers + second.connection_headers
+    assert "upgrade, close" in connection_headers(relays)
+
+
+def test_public_timetable_keeps_its_connections_and_gets_the_browsers_headers(url, http, relays):
+    headers = {"Cookie": "aulario-language=en", "X-Remote-User": "ana"}
+    http.post("/horario/idioma", headers=headers)
+    http.get("/horario/static/style.css", headers=headers)
+    http.get("/hoy", headers=headers)
+    *public, private = relays[0].request_headers
+    assert [each["Connection"] for each in public] == [None, None]
+    for name in ("Host", "Cookie", "X-Remote-User", "X-Forwarded-Proto"):
+        assert [each[name] for each in public] == [private[name]] * 2, name
+
+
+@pytest.mark.parametrize("overrides", [{"proxy_read_timeout 3s": "proxy_read_timeout 500ms"}])
+def test_visitor_waits_for_a_machine_if_none_answers_in_time(http, relays):
+    first, second = relays
+    first.faults, second.faults = ["hang", 303], ["hang"]
+    assert http.post("/horario/idioma").status_code == 303
+    assert (len(first.paths), len(second.paths)) == (2, 1)
+
+
+def test_static_files_are_cached_but_not_beyond_an_upgrade(http, relays):
+    first, _ = relays
+
+    def is_served_from_cache():
+        count = len(first.gets)
+        return http.get("/horario/static/style.css").status_code == 200 and len(first.gets) == count
+
+    wait_for(is_served_from_cache, "a cached file")
+    first.content_type = "text/css"
+    wait_for(lambda: http.get("/horario/static/style.css").headers["Content-Type"] == "text/css", "the new file")
 
 
 def test_slow_release_is_not_repeated(api, http, relays, token, term):
@@ -192,9 +228,17 @@ def test_refused_visitors_move_to_the_other_machine_but_staff_stay(http, relays,
     assert paths_of_gets(second) == [path, path]
 
 
-@pytest.mark.parametrize("content_type", ["text/html", "text/css", "text/javascript", "text/calendar"])
-def test_only_the_public_timetable_is_compressed(http, relays, content_type):
+@pytest.mark.parametrize(
+    ("content_type", "public_path"),
+    [
+        ("text/html", "/horario"),
+        ("text/css", "/horario/static/style.css"),
+        ("text/javascript", "/horario/static/rooms/timetable.js"),
+        ("text/calendar", "/horario/semana.ics"),
+    ],
+)
+def test_only_the_public_timetable_is_compressed(http, relays, content_type, public_path):
     first, _ = relays
     first.content_type = f"{content_type}; charset=utf-8"
-    encodings = [http.get(path).headers.get("Content-Encoding") for path in ("/horario/file", "/horarios", "/hoy")]
+    encodings = [http.get(path).headers.get("Content-Encoding") for path in (public_path, "/horarios", "/hoy")]
     assert encodings == ["gzip", None, None]

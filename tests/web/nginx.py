@@ -19,6 +19,7 @@ from tests.unit.ops.command import REPOSITORY
 
 HOST: Final = "rooms.example.edu"
 DOCUMENTED: Final = REPOSITORY / "docs/nginx"
+CACHE_DIRECTORY: Final = "/var/cache/nginx-aulario"
 NOBODYS_GROUP: Final = 65534
 PASSWORDS: Final = b"".join("josé:{PLAIN}secret\n".encode(encoding) for encoding in ("utf-8", "latin-1"))
 CONFIGURATION: Final = """
@@ -104,6 +105,7 @@ def nginx(directory: Path, sign_in_port: int | None = None) -> Iterator[Addresse
 
 def start_nginx(directory: Path, servers: str, user: str | None, connections: int = 512) -> subprocess.Popen[bytes]:
     """Start nginx in a process group of its own, with its files in `directory`, and wait until it listens."""
+    servers = servers.replace(CACHE_DIRECTORY, str(directory / "nginx-cache"))
     (directory / "nginx.conf").write_text(CONFIGURATION % (connections, servers))
     process = subprocess.Popen(
         [

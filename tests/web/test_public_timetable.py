@@ -1,17 +1,12 @@
 """The public timetable shows titles, times and rooms, and leads to nothing else."""
 
-import asyncio
 import re
-from functools import partial
 from html import unescape
 
 import pytest
-from starlette.exceptions import HTTPException
-from starlette.responses import Response
 
 from nodes.config.file import load, render_toml
 from ops.cluster.sign_in_codes import create_sign_in_code
-from ops.web.rooms.pages.schedules import public_timetable
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from tests.api.page_routes import routes_of, urls_of
 from tests.unit.rooms.spring_campus import TODAY, SpringCampus
@@ -160,23 +155,6 @@ def test_setting_is_off_by_default_and_survives_a_rewrite_of_the_file(tmp_path):
         file.write_text(f"[web]\n{web}\n")
         file.write_text(render_toml(load(file, {}, {}), tmp_path))
         assert load(file, {}, {}).web.public_timetable == is_public
-
-
-def test_visitors_beyond_the_queue_are_refused(monkeypatch):
-    monkeypatch.setattr(public_timetable, "WAITING_MAX", 3)
-    throttle = public_timetable.RenderThrottle()
-
-    async def get(*texts):
-        pages = (throttle.run(partial(Response, text)) for text in texts)
-        return await asyncio.gather(*pages, return_exceptions=True)
-
-    async def scenario():
-        *served, refused = await get("a", "b", "c", "d")
-        assert [page.body for page in served] == [b"a", b"b", b"c"]
-        assert isinstance(refused, HTTPException) and refused.status_code == 503
-        assert (await get("d"))[0].body == b"d"
-
-    asyncio.run(scenario())
 
 
 def test_free_now_is_about_today_also_between_terms(site, monkeypatch):

@@ -14,6 +14,7 @@ from websockets.frames import CloseCode
 
 from ops.config.certificate import load_certificate
 from ops.web import connections
+from ops.web.render_throttle import RenderThrottle
 from tests.certificates import client_context, write_certificate
 
 GET = b"GET / HTTP/1.1\r\nHost: a\r\n\r\n"
@@ -26,7 +27,9 @@ class Server:
         self._listener, self._tls = listener, tls
         self.writers, self.requests, self.may_answer = [], asyncio.Queue(), asyncio.Event()
         config = uvicorn.Config(self._app, log_config=None, interface="asgi3", timeout_keep_alive=1_000, ws="none")
-        self.limiter = connections.HttpConnectionLimiter(config=config, server_state=ServerState(), app_state={})
+        self.limiter = connections.HttpConnectionLimiter(
+            RenderThrottle(), config=config, server_state=ServerState(), app_state={}
+        )
         self.limiter.serve(listener, (lambda: tls) if tls else None)
 
     async def _app(self, scope, receive, send):
@@ -140,7 +143,7 @@ def test_shutdown_closes_a_websocket_once(page_closes_first):
 
     async def check():
         config = uvicorn.Config(app, log_config=None, ws=connections.WebSocketConnection)
-        limiter = connections.HttpConnectionLimiter(config=config, server_state=state, app_state={})
+        limiter = connections.HttpConnectionLimiter(RenderThrottle(), config=config, server_state=state, app_state={})
         listener = socket.create_server(("127.0.0.1", 0))
         limiter.serve(listener)
         page = await connect(f"ws://127.0.0.1:{listener.getsockname()[1]}", proxy=None)

@@ -3,8 +3,6 @@
 Everything that these pages need is under the same path, so that a proxy opens only that one.
 """
 
-import asyncio
-import time
 from collections.abc import Callable, Hashable, Sequence
 from functools import partial
 from mimetypes import guess_type
@@ -51,7 +49,6 @@ ScheduleView = Callable[[Request, RequestHistory, RoomMapBuilder, Audience], Res
 
 PAGES_BYTES_MAX: Final = 32_000_000
 PARTS_BYTES_MAX: Final = 64_000_000
-WAITING_MAX: Final = 256
 
 
 def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[PageRoute]:
@@ -65,7 +62,6 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
 
     parts = VersionedCache(data_version, PARTS_BYTES_MAX)
     pages = VersionedCache(page_version, PAGES_BYTES_MAX)
-    throttle = RenderThrottle()
     files = {name: _read_static_file(path) for name, path in _FILES.items()}
 
     def build_page_route(path: str, view: ScheduleView, shared_sections_max: int = 0) -> PageRoute:
@@ -81,16 +77,16 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
                     return page
                 # An earlier request in the queue may render it in the meantime.
                 render = partial(pages.get, key, render, lambda response: len(response.body))
-            return await throttle.run(render)
+            return await _render_in_turn(request, render)
 
         return PageRoute(path, serve_page, Access.PUBLIC)
 
     async def serve_calendar(request: Request) -> Response:
         render = partial(render_calendar_file, request, follower.history, map_builder, VISITORS, parts)
-        return refusal_until_log_is_read(follower) or await throttle.run(render)
+        return refusal_until_log_is_read(follower) or await _render_in_turn(request, render)
 
     async def serve_guide(request: Request) -> Response:
-        return await throttle.run(partial(manual.render_student_guide, request, VISITORS))
+        return await _render_in_turn(request, partial(manual.render_student_guide, request, VISITORS))
 
     async def serve_static_or_404(request: Request) -> Response:
         folder, _, name = request.path_params["rest"].partition("/")
@@ -111,35 +107,13 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
     ]
 
 
+async def _render_in_turn(request: Request, render: Callable[[], Response]) -> Response:
+    return await server.get_site_context(request).render_throttle.run(render)
+
+
 def _read_static_file(path: Path) -> Response:
     return Response(path.read_bytes(), headers={"Cache-Control": "max-age=300"}, media_type=guess_type(path)[0])
 
 
 def render_error(request: Request, **values: Any) -> Response:
     return server.render_template(request, "rooms/public_error.html", audience=VISITORS, **values)
-
-
-class RenderThrottle:
-    """Render visitors' pages in at most half of the event loop's time, so that staff are still served in a rush."""
-
-    def __init__(self) -> None:
-        self._render_lock = asyncio.Lock()
-        self._waiting_count = 0
-        self._next_render_s = 0.0
-
-    async def run(self, render: Callable[[], Response]) -> Response:
-        """Render a page in its turn. Raises a 503 if too many requests are waiting."""
-        if self._waiting_count >= WAITING_MAX:
-            raise HTTPException(503)
-        self._waiting_count += 1
-        try:
-            async with self._render_lock:
-                await asyncio.sleep(max(self._next_render_s - time.monotonic(), 0))
-                start_s = time.monotonic()
-                try:
-                    return render()
-                finally:
-                    end_s = time.monotonic()
-                    self._next_render_s = end_s + (end_s - start_s)
-        finally:
-            self._waiting_count -= 1
