@@ -56,16 +56,19 @@ groups:
 
       - alert: BackupMissing
         expr: |
-          (cluster:rsm_in_sync:primary unless on (cluster) cluster:rsm_primaries:sum == 0)
-            < count by (cluster) (up{job="aulario-server"})
-          or sum by (cluster) (up{job="aulario-server"}) < count by (cluster) (up{job="aulario-server"})
+          cluster:rsm_in_sync:primary and (
+            cluster:rsm_in_sync:primary - sum by (cluster) (rsm_reserve_state{state="in_sync"})
+            or cluster:rsm_in_sync:primary
+          ) < cluster:rsm_regular_servers:count unless on (cluster) cluster:rsm_primaries:sum == 0
+          or sum by (cluster) (up{job="aulario-server"})
+            and sum by (cluster) (up{job="aulario-server"} unless on (cluster, instance) rsm_reserve_state)
+              < cluster:rsm_regular_servers:count
         for: 1m
         labels:
           severity: critical
         annotations:
           summary: "Copies left in cluster {{ $labels.cluster }}: {{ $value }}"
-          description:
-            "A server is not in sync. New events have one copy fewer, and another failure may stop the service."
+          description: "A server is not in sync. Another failure may stop the service."
           runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#backupmissing"
 
       - alert: NothingCommits
@@ -81,7 +84,10 @@ groups:
 
       - alert: LagHigh
         expr: |
-          max by (cluster, instance) (rsm_replication_lag_seconds unless on (cluster, instance) up == 0) > 2
+          max by (cluster, instance) (
+            rsm_replication_lag_seconds
+            unless on (cluster, instance) (up == 0 or rsm_reserve_state{state="in_sync"} == 0)
+          ) > 2
         for: 30s
         labels:
           severity: warning
@@ -89,6 +95,19 @@ groups:
           summary: "{{ $labels.instance }} is {{ $value | humanizeDuration }} behind its primary"
           description: "A backup of {{ $labels.cluster }} is not keeping up. It slows every commit until it is dropped."
           runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#laghigh"
+
+      - alert: ReserveLagging
+        expr: |
+          max by (cluster) (rsm_has_reserve) == 1
+          unless on (cluster) (rsm_reserve_state{state!="lagging"} == 1 unless on (cluster, instance) up == 0)
+          unless on (cluster) cluster:rsm_primaries:sum == 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The reserve of cluster {{ $labels.cluster }} lags or does not respond"
+          description: "If another server fails now, service stops until the reserve has caught up."
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#reservelagging"
 
       - alert: ClockSkew
         expr: |
@@ -154,7 +173,9 @@ groups:
               cluster:rsm_primaries:sum == 0
               or cluster:rsm_commit_waiting_seconds:newest > 2
               # The primary needs a server that is down.
-              or cluster:rsm_in_sync:primary > sum by (cluster) (up{job="aulario-server"})
+              or cluster:rsm_in_sync:primary > sum by (cluster) (
+                up{job="aulario-server"} unless on (cluster, instance) rsm_reserve_state{state="in_sync"} == 0
+              )
             )
         for: 15s
         labels:

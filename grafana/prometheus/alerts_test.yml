@@ -163,7 +163,7 @@ tests:
               cluster: "c"
               severity: "critical"
             exp_annotations:
-              description: "A server is not in sync. New events have one copy fewer, and another failure may stop the service."
+              description: "A server is not in sync. Another failure may stop the service."
               runbook_url: "docs/operate/troubleshooting.md#backupmissing"
               summary: "Copies left in cluster c: 1"
   - name: "BackupMissing: a backup that is counted in again within a minute"
@@ -210,7 +210,7 @@ tests:
               cluster: "c"
               severity: "critical"
             exp_annotations:
-              description: "A server is not in sync. New events have one copy fewer, and another failure may stop the service."
+              description: "A server is not in sync. Another failure may stop the service."
               runbook_url: "docs/operate/troubleshooting.md#backupmissing"
               summary: "Copies left in cluster c: 1"
   - name: "NothingCommits: the backup and the witness are gone"
@@ -1237,7 +1237,7 @@ tests:
               cluster: "c"
               severity: "critical"
             exp_annotations:
-              description: "A server is not in sync. New events have one copy fewer, and another failure may stop the service."
+              description: "A server is not in sync. Another failure may stop the service."
               runbook_url: "docs/operate/troubleshooting.md#backupmissing"
               summary: "Copies left in cluster c: 0"
       - alertname: NothingCommits
@@ -1282,6 +1282,126 @@ tests:
       - alertname: StateMismatch
         eval_time: 32m
         exp_alerts: []
+  - name: "ReserveLagging: the reserve rests, and then lags"
+    interval: 30s
+    input_series:
+      - series: 'rsm_role{cluster="c", instance="server-a", job="aulario-server", role="primary"}'
+        values: "1+0x10"
+      - series: 'rsm_in_sync{cluster="c", instance="server-a", job="aulario-server"}'
+        values: "2+0x10"
+      - series: 'rsm_has_reserve{cluster="c", instance="server-a", job="aulario-server"}'
+        values: "1+0x10"
+      - series: 'up{cluster="c", instance="server-a", job="aulario-server"}'
+        values: "1+0x10"
+      - series: 'up{cluster="c", instance="server-b", job="aulario-server"}'
+        values: "1+0x10"
+      - series: 'up{cluster="c", instance="server-c", job="aulario-server"}'
+        values: "1+0x10"
+      - series: 'rsm_reserve_state{cluster="c", instance="server-c", job="aulario-server", state="resting"}'
+        values: "1+0x3 0+0x6"
+      - series: 'rsm_reserve_state{cluster="c", instance="server-c", job="aulario-server", state="lagging"}'
+        values: "0+0x3 1+0x6"
+      - series: 'rsm_reserve_state{cluster="c", instance="server-c", job="aulario-server", state="in_sync"}'
+        values: "0+0x10"
+      - series: 'rsm_replication_lag_seconds{cluster="c", instance="server-c", job="aulario-server"}'
+        values: "0+0x3 9+0x6"
+    alert_rule_test:
+      - alertname: ReserveLagging
+        eval_time: 90s
+        exp_alerts: []
+      - alertname: BackupMissing
+        eval_time: 90s
+        exp_alerts: []
+      - alertname: ReserveLagging
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels:
+              cluster: "c"
+              severity: "warning"
+            exp_annotations:
+              description: "If another server fails now, service stops until the reserve has caught up."
+              runbook_url: "docs/operate/troubleshooting.md#reservelagging"
+              summary: "The reserve of cluster c lags or does not respond"
+      - alertname: BackupMissing
+        eval_time: 4m
+        exp_alerts: []
+      - alertname: LagHigh
+        eval_time: 4m
+        exp_alerts: []
+  - name: "ReserveLagging: the reserve is down"
+    interval: 30s
+    input_series:
+      - series: 'rsm_role{cluster="c", instance="server-a", job="aulario-server", role="primary"}'
+        values: "1+0x10"
+      - series: 'rsm_in_sync{cluster="c", instance="server-a", job="aulario-server"}'
+        values: "2+0x10"
+      - series: 'rsm_has_reserve{cluster="c", instance="server-a", job="aulario-server"}'
+        values: "1+0x10"
+      - series: 'up{cluster="c", instance="server-a", job="aulario-server"}'
+        values: "1+0x10"
+      - series: 'up{cluster="c", instance="server-b", job="aulario-server"}'
+        values: "1+0x10"
+      - series: 'up{cluster="c", instance="server-c", job="aulario-server"}'
+        values: "1 0+0x9"
+      - series: 'rsm_reserve_state{cluster="c", instance="server-c", job="aulario-server", state="resting"}'
+        values: "1 stale"
+      - series: 'rsm_reserve_state{cluster="c", instance="server-c", job="aulario-server", state="lagging"}'
+        values: "0 stale"
+      - series: 'rsm_reserve_state{cluster="c", instance="server-c", job="aulario-server", state="in_sync"}'
+        values: "0 stale"
+      - series: 'rsm_replication_lag_seconds{cluster="c", instance="server-c", job="aulario-server"}'
+        values: "0 stale"
+    alert_rule_test:
+      - alertname: ReserveLagging
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels:
+              cluster: "c"
+              severity: "warning"
+            exp_annotations:
+              description: "If another server fails now, service stops until the reserve has caught up."
+              runbook_url: "docs/operate/troubleshooting.md#reservelagging"
+              summary: "The reserve of cluster c lags or does not respond"
+      - alertname: BackupMissing
+        eval_time: 4m
+        exp_alerts: []
+  - name: "ReserveLagging: the reserve replaces a server that responds"
+    interval: 30s
+    input_series:
+      - series: 'rsm_role{cluster="c", instance="server-a", job="aulario-server", role="primary"}'
+        values: "1+0x10"
+      - series: 'rsm_in_sync{cluster="c", instance="server-a", job="aulario-server"}'
+        values: "2+0x10"
+      - series: 'rsm_has_reserve{cluster="c", instance="server-a", job="aulario-server"}'
+        values: "1+0x10"
+      - series: 'up{cluster="c", instance="server-a", job="aulario-server"}'
+        values: "1+0x10"
+      - series: 'up{cluster="c", instance="server-b", job="aulario-server"}'
+        values: "1+0x10"
+      - series: 'up{cluster="c", instance="server-c", job="aulario-server"}'
+        values: "1+0x10"
+      - series: 'rsm_reserve_state{cluster="c", instance="server-c", job="aulario-server", state="resting"}'
+        values: "0+0x10"
+      - series: 'rsm_reserve_state{cluster="c", instance="server-c", job="aulario-server", state="lagging"}'
+        values: "0+0x10"
+      - series: 'rsm_reserve_state{cluster="c", instance="server-c", job="aulario-server", state="in_sync"}'
+        values: "1+0x10"
+      - series: 'rsm_replication_lag_seconds{cluster="c", instance="server-c", job="aulario-server"}'
+        values: "0+0x10"
+    alert_rule_test:
+      - alertname: ReserveLagging
+        eval_time: 4m
+        exp_alerts: []
+      - alertname: BackupMissing
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels:
+              cluster: "c"
+              severity: "critical"
+            exp_annotations:
+              description: "A server is not in sync. Another failure may stop the service."
+              runbook_url: "docs/operate/troubleshooting.md#backupmissing"
+              summary: "Copies left in cluster c: 2"
   - name: "ClockSkew: fires for a lasting skew in either direction, not for one sample after a pause"
     interval: 30s
     input_series:

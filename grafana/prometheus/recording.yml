@@ -22,12 +22,18 @@ groups:
             unless on (cluster, instance) up == 0
           )
 
+      # Servers other than the reserve, which should all be in sync.
+      - record: cluster:rsm_regular_servers:count
+        expr: |
+          count by (cluster) (up{job="aulario-server"}) - max by (cluster) (rsm_has_reserve)
+          or count by (cluster) (up{job="aulario-server"})
+
       # Backups that respond, lag by at most two seconds and, if NATS holds the log, reach it; 0 without a primary.
       - record: cluster:rsm_backups:following
         expr: |
           count by (cluster) (
             rsm_replication_lag_seconds <= 2 and on (cluster, instance) rsm_role{role="backup"} == 1
-            unless on (cluster, instance) (up == 0 or rsm_engine_up == 0)
+            unless on (cluster, instance) (up == 0 or rsm_engine_up == 0 or rsm_reserve_state{state="in_sync"} == 0)
           ) and on (cluster) cluster:rsm_primaries:sum > 0
           or 0 * cluster:rsm_primaries:sum
 

@@ -112,6 +112,10 @@ def _latency_tile(percent: int, title: str) -> Panel:
     )
 
 
+def _reserve_in_state(state: str) -> str:
+    return f'sum by (cluster, instance) (rsm_reserve_state{{{CLUSTER}, state="{state}"}} == 1)'
+
+
 def _by_process(title: str, description: str, unit: str, expr: str, *limits: Limit, width: int = 12) -> Panel:
     queries = (Query(f"sum by (cluster, instance) ({expr})", _PROCESS),)
     return Panel(title, description, unit, queries, limits or (Limit(None, NEUTRAL),), width=width)
@@ -239,7 +243,8 @@ _OVERVIEW: Final = (
         COUNT,
         (
             Query(
-                f"{down(SERVERS)} or sum by (cluster, instance)"
+                f"{down(SERVERS)} or {_reserve_in_state('resting')} * 3 or {_reserve_in_state('lagging')} * 4"
+                " or sum by (cluster, instance)"
                 f' (rsm_role{{{CLUSTER}, role="primary"}} + ignoring (role) rsm_active)',
                 _PROCESS,
             ),
@@ -251,6 +256,8 @@ _OVERVIEW: Final = (
             0: State("backup", NEUTRAL),
             1: State("primary, starting", FAIR),
             2: State("primary", GOOD),
+            3: State("reserve, resting", NEUTRAL),
+            4: State("reserve, lagging", FAIR),
         },
     ),
     Panel(

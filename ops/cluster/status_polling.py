@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 lazy from concurrent.futures import ThreadPoolExecutor
 
+from es.replication.reserve import ReserveState
 from nodes.config.cluster import ClusterConfig, ServiceConfig, http_address
 from nodes.process.host_names import is_lookup_pending
 from nodes.replication.status_client import fetch_status
@@ -36,6 +37,12 @@ def find_primary_lacking_copies(servers: Sequence[Mapping[str, Any]]) -> Mapping
     """Return the newest primary if it refuses requests because of `min_copies`. It may not be active yet."""
     newest_epoch = max((server["epoch"] or 0 for server in servers), default=0)
     return next((server for server in servers if server.get("lacks_copies") and server["epoch"] == newest_epoch), None)
+
+
+def find_spare_reserve(servers: Sequence[Mapping[str, Any]]) -> Mapping[str, Any] | None:
+    """Return the reserve, unless `min_copies` needs every server, so that it never rests."""
+    needs_all = any(server.get("min_copies") == len(servers) for server in servers)
+    return None if needs_all else next((server for server in servers if server.get("is_reserve")), None)
 
 
 def explain_no_response(servers: Iterable[Mapping[str, Any]]) -> str:
@@ -85,6 +92,7 @@ def build_cluster_status(config: ClusterConfig, answers: Mapping[str, Plain | No
         "servers": [
             {
                 "name": server.name,
+                "is_reserve": server.reserve,
                 **process_state(f"server-{server.name}", _SERVER_KEYS, kind="server", name=server.name),
                 "requests": server.requests,
                 "heartbeats": server.heartbeats,
@@ -208,10 +216,11 @@ def describe_pid_mismatches(cluster_status: Plain, pids: Mapping[str, int]) -> s
     return "; ".join(messages) or None
 
 
-def why_cluster_not_ready(cluster_status: Plain) -> str | None:
+def why_cluster_not_ready(cluster_status: Plain, *, ignores_lag: bool = False) -> str | None:
     """Return why the cluster is not ready, or None if it is.
 
-    A cluster is ready when one server is primary, all servers are in sync, and the faculties send to the primary.
+    A cluster is ready when one server is primary, the others are in sync, the reserve rests, and the faculties send to
+    the primary. With `ignores_lag`, the reserve may lag.
     """
     processes = process_entries(cluster_status)
     conflicts = find_address_conflicts(cluster_status)
@@ -233,12 +242,15 @@ def why_cluster_not_ready(cluster_status: Plain) -> str | None:
             if server["waits_for"]
         ]
         return "; ".join([f"{len(active_servers)} active servers", *reasons])
-    missing_servers = sorted(
-        {server["name"] for server in cluster_status["servers"]}
-        - in_sync_server_names(cluster_status, active_servers[0])
-    )
-    if missing_servers:
+    in_sync = in_sync_server_names(cluster_status, active_servers[0])
+    reserve = find_spare_reserve(cluster_status["servers"])
+    expected = {server["name"] for server in cluster_status["servers"] if server is not reserve}
+    if missing_servers := sorted(expected - in_sync):
         return f"not in sync: {', '.join(missing_servers)}"
+    if reserve is not None and reserve["name"] in in_sync:
+        return f"the reserve {reserve['name']} does not rest yet"
+    if reserve is not None and reserve["reserve_state"] != ReserveState.RESTING and not ignores_lag:
+        return f"the reserve {reserve['name']} lags"
     # A backup that has begun a takeover no longer acknowledges the primary, which will drop it from the in-sync set.
     if candidates := [server["name"] for server in cluster_status["servers"] if server["state"] in _TAKING_OVER]:
         return f"trying to take over: {', '.join(candidates)}"

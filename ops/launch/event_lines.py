@@ -50,7 +50,8 @@ class EventReporter:
         self._primary: str = newest["name"]
         self._epoch: int = newest["epoch"] or 0
         self._last_alert_seq: int = max(server["commit"] or 0 for server in servers)
-        self._in_sync_tracker = None if "engine" in initial else _Copies(names, newest["in_sync"] or ())
+        reserve = {server["name"] for server in servers if server.get("is_reserve")}
+        self._in_sync_tracker = None if "engine" in initial else _Copies(names, newest["in_sync"] or (), reserve)
         self._standby_tracker = _Standbys(names) if "engine" in initial else None
         self._outage_tracker = _ReportedOutage()
         self._alert_window_ends_s = 0.0
@@ -171,8 +172,9 @@ class _ReportedOutage:
 class _Copies:
     """Track the in-sync set: the servers that store every new event."""
 
-    def __init__(self, servers: Iterable[str], in_sync: Iterable[str]) -> None:
-        self._last_reported_servers = self._expected_servers = frozenset(servers)
+    def __init__(self, servers: Iterable[str], in_sync: Iterable[str], reserve: set[str]) -> None:
+        self._reserve = reserve
+        self._last_reported_servers = self._expected_servers = frozenset(servers) - reserve
         self._in_sync = frozenset(in_sync)
         self._rejoin_deadline_s = REJOIN_WITHIN_S
         self._in_sync_changed_us: int | None = None
@@ -198,6 +200,10 @@ class _Copies:
             text = f"second copy lost: only {_format_server_names(current_in_sync)} stores new events"
         elif len(previous_in_sync) == 1:
             text = f"second copy is back: {_format_server_names(current_in_sync)} store new events"
+        elif self._reserve and previous_in_sync - current_in_sync == self._reserve:
+            text = f"the reserve is no longer in sync: {_format_server_names(current_in_sync)} store new events"
+        elif self._reserve and current_in_sync - previous_in_sync == self._reserve:
+            text = f"the reserve is in sync: {_format_server_names(current_in_sync)} store new events"
         elif lost_names := previous_in_sync - current_in_sync:
             text = (
                 f"copy on {_format_server_names(lost_names)} lost: "

@@ -19,7 +19,7 @@ from tests.waiting import WITHIN_S
 PROMETHEUS = GRAFANA / "prometheus"
 ALERT_NAMES = (
     "NoPrimary", "TwoPrimaries", "DigestMismatch", "StateMismatch", "BackupMissing", "NothingCommits", "LagHigh",
-    "ClockSkew", "ApplicationErrors",
+    "ReserveLagging", "ClockSkew", "ApplicationErrors",
     "WitnessMissing", "NoFaculty", "FacultyMissing", "NoWebInterface", "WebInterfaceMissing",
     "PublicAddressDown", "BlackboxExporterMissing", "MailDelayed", "JobFailing", "BackupOutdated",
     "EngineMissing", "FailoverSlow", "FailoverFlapping", "FsyncSlow", "LatencySLO", "Overloaded",
@@ -171,7 +171,7 @@ def test_server_roles_panel_is_a_state_timeline_that_labels_every_state() -> Non
     cluster = next(board for board in BOARDS if board.stem == "cluster")
     timeline = next(panel for panel in panels(cluster) if panel["title"] == "Servers")
     assert timeline["type"] == "state-timeline"
-    assert set(timeline["fieldConfig"]["defaults"]["mappings"][0]["options"]) == {"-1", "0", "1", "2"}
+    assert set(timeline["fieldConfig"]["defaults"]["mappings"][0]["options"]) == {"-1", "0", "1", "2", "3", "4"}
 
 
 def test_state_timelines_have_a_legend_that_names_only_states_and_gaps() -> None:

@@ -92,6 +92,12 @@ BACKUPS = {
     "one of three lags": (1, server("a", "primary", in_sync=3), server("b", "backup"), server("c", "backup", lag=3)),
     "cut off and dropped": (0, server("a", "primary", in_sync=1), server("b", "backup", in_sync=2)),
     "dead but not dropped": (0, server("a", "primary", in_sync=2), server("b", "backup", up="1 0+0x4")),
+    "dead beside a resting reserve": (
+        0,
+        server("a", "primary", in_sync=2),
+        server("b", "backup", up="1 0+0x4"),
+        [*server("c", "backup"), series("rsm_reserve_state", "server-c", "0+0x5", state="in_sync")],
+    ),
     "no primary": (0, server("a", "primary", up="1 0+0x4", in_sync=2), server("b", "backup")),
     "engine": (1, server("a", "primary", engine_up=1), server("b", "backup", engine_up=1)),
     "engine out of reach": (0, server("a", "primary", engine_up=1), server("b", "backup", engine_up=0)),
@@ -103,6 +109,14 @@ def test_up_to_date_backups_panel_counts_only_backups_that_can_take_over(check, 
     expected, *servers = BACKUPS[case]
     inputs = [entry for server_series in servers for entry in server_series]
     check("5s", inputs, [shows("cluster: Up-to-date backups", 20, expected)], rules=True)
+
+
+def test_servers_panel_shows_whether_the_reserve_rests(check):
+    states = {"resting": "1 1 0 0 0 0", "lagging": "0 0 1 1 0 0", "in_sync": "0 0 0 0 1 1"}
+    inputs = [series("rsm_reserve_state", "server-c", values, state=state) for state, values in states.items()]
+    inputs += [series("rsm_role", "server-c", "0+0x5", role="primary"), series("rsm_active", "server-c", "0+0x5")]
+    shown = {60: 3, 180: 4, 300: 0}
+    check("1m", inputs, [shows("cluster: Servers", at_s, (shown[at_s], {"instance": "server-c"})) for at_s in shown])
 
 
 def test_samples_from_before_a_restart_of_prometheus_are_not_shown(check):

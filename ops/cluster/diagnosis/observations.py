@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from es.log.directory_lock import LOCK_FILE
+from es.replication.reserve import ReserveState
 from nodes.config.cluster import ClusterConfig
 from nodes.config.digests import server_digests, web_digests
 from nodes.keys.allow_list import AllowList
@@ -19,6 +20,7 @@ from ops.cluster.status_polling import (
     Plain,
     connected_processes,
     find_primary_lacking_copies,
+    find_spare_reserve,
     process_entries,
     process_label,
     should_be_running,
@@ -118,6 +120,9 @@ class Observations:
         lacking_copies = find_primary_lacking_copies(status["servers"])
         self.primary_lacking_copies = None if lacking_copies is None else process_label(lacking_copies)
         self.in_sync = self._find_in_sync_servers()
+        reserve = find_spare_reserve(status["servers"])
+        self.reserve = None if reserve is None else process_label(reserve)
+        self.is_reserve_resting = reserve is not None and reserve["reserve_state"] == ReserveState.RESTING
         self.blocking_backups = self._find_backups_blocking_commit()
         self.blocked_links = list(self._find_blocked_links())
 
@@ -172,9 +177,19 @@ class Observations:
         backups = (self.in_sync & self.answering_processes) - {self.primary}
         return not self.is_witness_blocked and any(self.reaches_witness(backup) for backup in backups)
 
+    @property
+    def needs_every_copy(self) -> bool:
+        """Whether the loss of an in-sync server would leave too few for `min_copies`."""
+        if self.primary is None or (self.is_reserve_resting and self.reserve not in self.in_sync):
+            return False
+        return bool(1 < len(self.in_sync) == self.servers[self.primary].get("min_copies"))
+
     def must_keep_running(self, labels: Iterable[str]) -> bool:
         """Return whether stopping these processes would stop a cluster that still commits."""
-        return self.can_commit and not self.can_fail_over and not self.in_sync.isdisjoint(labels)
+        # If `min_copies` needs all configured servers, there is no better time to wait for.
+        is_short_of_copies = self.needs_every_copy and len(self.in_sync) < len(self.servers)
+        is_fragile = is_short_of_copies or not self.can_fail_over
+        return self.can_commit and is_fragile and not self.in_sync.isdisjoint(labels)
 
     def is_cut(self, first: str, second: str) -> bool:
         """Return whether either of two servers reports that it cannot connect to the other."""

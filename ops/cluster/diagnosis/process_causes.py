@@ -177,6 +177,8 @@ def _needs_restore(cluster: Observations, lost_machines: Collection[str]) -> boo
     if cluster.witness is None:
         return False  # NATS has the log
     lost_servers = {label for label in cluster.servers if cluster.machine_of[label] in lost_machines}
+    if cluster.reserve not in cluster.in_sync:
+        lost_servers -= {cluster.reserve}  # the rebuild does not wait for a resting reserve
     witness_machine = cluster.machine_of[WITNESS]
     if witness_machine in lost_machines and lost_servers.intersection(cluster.processes_on(witness_machine)):
         return True

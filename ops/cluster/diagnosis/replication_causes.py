@@ -38,7 +38,7 @@ def find_empty_witness(cluster: Observations) -> Iterator[DetectedCause]:
         yield DetectedCause(problem, server_machine, [step], explained_processes=[WITNESS])
     elif bootstrap["registered"] or any(_rejects_witness(cluster.servers[label], bootstrap) for label in awaited):
         machine = cluster.machine_of[WITNESS]
-        has_server = cluster.servers.keys() & cluster.processes_on(machine)
+        has_server = (cluster.servers.keys() - {cluster.reserve}) & set(cluster.processes_on(machine))
         step = Text("rebuild_witness" if has_server else "replace_witness", machine=machine, option=option)
         yield DetectedCause(Text("witness_bundle_reused"), server_machine, [step], explained_processes=[WITNESS])
     else:
@@ -75,7 +75,8 @@ def find_stuck_primary(cluster: Observations) -> Iterator[DetectedCause]:
     backups = [label for label, server in cluster.servers.items() if server["alive"] and label != primary]
     has_lost_witness = WITNESS in (cluster.servers[primary]["unreachable"] or {})
     for label in backups:
-        is_eligible = cluster.servers[label]["ready"] and cluster.reaches_witness(label)
+        is_resting = label == cluster.reserve and cluster.is_reserve_resting
+        is_eligible = cluster.servers[label]["ready"] and not is_resting and cluster.reaches_witness(label)
         copies = sum(not cluster.is_cut(label, other) for other in backups)  # including its own
         has_enough_copies = copies >= (cluster.servers[label].get("min_copies") or 1)
         if is_eligible and has_enough_copies and (has_lost_witness or cluster.is_cut(label, primary)):
@@ -113,7 +114,7 @@ def find_waiting_servers(cluster: Observations) -> Iterator[DetectedCause]:
             yield DetectedCause(
                 Text("waiting", process=label, reason=reason), machine, [step], [label], symptom_of=needed
             )
-        elif server["alive"] and cluster.can_commit and label not in cluster.in_sync:
+        elif server["alive"] and cluster.can_commit and label not in cluster.in_sync | {cluster.reserve}:
             step = Text("wait", process=label)
             yield DetectedCause(Text("catching_up", process=label), machine, [step], [label], symptom_of=needed)
 

@@ -6,7 +6,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from ops.cluster.diagnosis import job_causes, mismatch_causes, process_causes, replication_causes
+from ops.cluster.diagnosis import job_causes, mismatch_causes, process_causes, replication_causes, reserve_causes
 from ops.cluster.diagnosis.cause import DetectedCause, Text, abbreviate_list
 from ops.cluster.diagnosis.observations import Observations
 from ops.cluster.status_polling import Plain, process_label, why_cluster_not_ready
@@ -33,6 +33,7 @@ CAUSE_FINDERS: Final = (
     replication_causes.find_too_few_copies,
     replication_causes.find_different_states,
     replication_causes.find_waiting_servers,
+    reserve_causes.find_lagging_reserve,
     replication_causes.find_waiting_interfaces,
     replication_causes.find_clock_skew,
     process_causes.find_certificate_problems,
@@ -41,6 +42,7 @@ CAUSE_FINDERS: Final = (
     job_causes.find_pending_erasures,
     mismatch_causes.find_missing_time_zone,
     mismatch_causes.find_unfinished_upgrade,
+    reserve_causes.find_missing_reserve,
 )
 """Each comes before those that find its symptoms."""
 
@@ -77,7 +79,7 @@ def diagnose(status: Mapping[str, Any], language: str = "en", *, with_notes: boo
     translate = _load_texts(language)
     causes, symptoms = _separate_causes_from_symptoms(cluster)
     has_fault = any(not cause.is_warning for cause in causes)
-    if not has_fault and (reason := why_not_ready(status)):
+    if not has_fault and (reason := why_not_ready(status, ignores_lag=True)):
         # The cluster is between two states, for example in a failover.
         causes.append(DetectedCause(Text("not_ready", reason=reason), None, [Text("repeat_status")]))
         has_fault = True
@@ -100,9 +102,12 @@ def diagnose(status: Mapping[str, Any], language: str = "en", *, with_notes: boo
     )
 
 
-def why_not_ready(status: Mapping[str, Any]) -> str | None:
-    """Return why `status --wait` must keep waiting, or None once the cluster would survive the loss of a machine."""
-    if reason := why_cluster_not_ready(dict(status)):
+def why_not_ready(status: Mapping[str, Any], *, ignores_lag: bool = False) -> str | None:
+    """Return why `status --wait` must keep waiting, or None once the cluster would survive the loss of a machine.
+
+    With `ignores_lag`, the reserve may lag, which is only a warning.
+    """
+    if reason := why_cluster_not_ready(dict(status), ignores_lag=ignores_lag):
         return reason
     cluster = Observations(status)
     if cluster.witness_write_error is not None:
@@ -170,7 +175,7 @@ def _find_verdict(cluster: Observations, *, has_fault: bool) -> tuple[str, Text]
         return HEALTHY, Text("healthy")
     if cluster.witness is not None and cluster.in_sync == {cluster.primary}:
         return AT_RISK, Text("one_copy", primary=cluster.primary)
-    if 1 < len(cluster.in_sync) == cluster.servers[cluster.primary].get("min_copies"):
+    if cluster.needs_every_copy:
         return AT_RISK, Text("no_spare_copy", servers=", ".join(sorted(cluster.in_sync)))
     # The connections of a backup that does not answer the observer are unknown.
     if not cluster.can_fail_over and cluster.in_sync - {cluster.primary} <= cluster.answering_processes:

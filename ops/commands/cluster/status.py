@@ -7,6 +7,7 @@ from typing import Any, Final
 
 import click
 
+from es.replication.reserve import ReserveState
 from ops.cluster.diagnosis.live_status import observe_cluster
 from ops.cluster.diagnosis.verdict import Diagnosis, awaited_unused_faculties, diagnose, why_not_ready
 from ops.cluster.digest_status import compare_state_digests
@@ -49,7 +50,7 @@ POLL_S: Final = 0.2
     type=click.IntRange(min=1),
     metavar="SECONDS",
     help="First wait at most this long for all processes to be up, connected and able to write, "
-    f"and all servers in sync (default: {WAIT_S}).",
+    f"for the servers to be in sync, and for the reserve to rest (default: {WAIT_S}).",
 )
 @click.option("--verbose", is_flag=True, help="Also show the symptoms that a cause explains.")
 def status(directory: Path, config_file: Path | None, output: str, wait_s: int | None, verbose: bool) -> None:
@@ -66,8 +67,9 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
              Only these servers can take over as primary.
 
     A process is up, dead, silent (running but not answering), or foreign (another process uses its port). A server's
-    role is primary or backup. A web interface is off, not dead, unless `aulario up` started it or `web_http` is set.
-    On a single machine, so is a faculty that has never run.
+    role is primary or backup; the table shows a reserve that is not in sync as resting or lagging. A web interface is
+    off, not dead, unless `aulario up` started it or `web_http` is set. On a single machine, so is a faculty that has
+    never run.
 
     Below the table are the servers' latest state digests and the verdict: healthy, at risk (the cluster serves, but a
     process is missing or one more loss would stop it), or down (it cannot commit). Standard error names each cause
@@ -161,7 +163,10 @@ def _role_csv_field(process: Mapping[str, Any]) -> str | None:
 
 def _table_rows(processes: list[dict[str, Any]], connected: Container[str] = ()) -> Iterator[Mapping[str, Any]]:
     for process, row in zip(processes, _csv_rows(processes, connected), strict=True):
-        yield {**row, "role": process.get("role"), "primary": process.get("primary") or process.get("follows")}
+        role = process.get("role")
+        if process.get("reserve_state") in (ReserveState.RESTING, ReserveState.LAGGING):
+            role = process["reserve_state"]
+        yield {**row, "role": role, "primary": process.get("primary") or process.get("follows")}
 
 
 def _csv_rows(processes: list[dict[str, Any]], connected: Container[str]) -> Iterator[Mapping[str, Any]]:

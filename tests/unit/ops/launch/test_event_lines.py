@@ -6,7 +6,7 @@ from ops.launch.event_lines import ALERT_LINES_MAX, ALERT_WINDOW_S, REJOIN_WITHI
 class Console:
     """A reporter for a cluster that is ready in epoch 3 at seq 20, with server a as primary."""
 
-    def __init__(self, servers="ab", in_sync=None, **extra):
+    def __init__(self, servers="ab", in_sync=None, reserve=None, **extra):
         self.epochs = [epoch(2, "failover", "a", "a"), epoch(3, "grow", "a", servers)]
         self.alerts = [alert(20)]
         self.now_s = 0.0
@@ -14,6 +14,7 @@ class Console:
             {"name": name, "active": name == "a", "epoch": 3, "commit": 20, "in_sync": list(in_sync or servers)}
             for name in servers
         ]
+        initial = [server | {"is_reserve": server["name"] == reserve} for server in initial]
         self.reporter = EventReporter({"servers": initial, **extra})
 
     def status(self, name, **fields):
@@ -166,3 +167,14 @@ def test_burst_of_alerts_is_cut_short_and_later_alerts_are_printed_again():
 def test_new_primary_that_lacks_copies_is_not_reported_as_missing():
     lines = Console().poll("b", seconds=10, lacks_copies=True, waits_for="min_copies is 2")
     assert lines == ["no commits for 5 s; server b: min_copies is 2"]
+
+
+def test_resting_reserve_is_no_lost_copy():
+    console = Console("abc", in_sync="ab", reserve="c")
+    assert console.poll("abc", seconds=2 * REJOIN_WITHIN_S) == []
+    console.epochs.append(epoch(4, "grow", "a", "ac"))
+    assert console.poll("ac", seconds=2 * REJOIN_WITHIN_S) == [
+        "the reserve is in sync: servers a and c store new events"
+    ]
+    console.epochs += [epoch(5, "grow", "a", "abc"), epoch(6, "shrink", "a", "ab")]
+    assert console.poll("abc") == ["the reserve is no longer in sync: servers a and b store new events"]

@@ -9,6 +9,7 @@ from markupsafe import Markup
 from starlette.requests import Request
 from starlette.responses import Response
 
+from es.replication.reserve import ReserveState
 from ops.cluster.diagnosis.observations import Observations
 from ops.cluster.diagnosis.verdict import diagnose
 from ops.cluster.status_polling import in_sync_server_names, process_label
@@ -109,8 +110,12 @@ def _server_rows(cluster_status: ClusterStatus, translate: Translations) -> Iter
             role = "silent"
         elif node["active"] or node["lacks_copies"]:
             role = "serves"
+        elif node["name"] in copies:
+            role = "copies"
+        elif node["is_reserve"]:
+            role = "rests" if node["reserve_state"] == ReserveState.RESTING else "lags"
         else:
-            role = "copies" if node["name"] in copies else "catches_up"
+            role = "catches_up"
         lag = None if head_seq is None or node["seq"] is None else max(0, head_seq - node["seq"])
         yield ProcessRow(
             translate("system.server", name=node["name"]),
