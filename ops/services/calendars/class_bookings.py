@@ -1,36 +1,63 @@
 """Select everything that the students of a section or course attend: classes, exams and make-up classes."""
 
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Sequence
 
-from projections.rooms.domain.booking_kinds import is_short_event
+from ops.services.calendars.class_chains import ClassChain, TermChains, is_short_booking, members_of, term_chains
+from ops.services.calendars.class_exams import find_exams, is_exam_in
+from ops.services.calendars.class_keys import find_class_by_key
+from ops.services.calendars.published_bookings import is_announcement, shown_versions
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.columns import CLOSED, CONFIRMED, DENIED
+from projections.rooms.history.columns import CLOSED, CONFIRMED
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.denial_trace import DenialTrace
 from projections.rooms.queries.timetable import program_names, program_requests, section_names
 from projections.rooms.queries.years import is_year
 
 
-def section_booking_numbers(history: RequestHistory, terms: Collection[str], section: str) -> set[int]:
-    """Return a section's own bookings, its make-up classes, and the short bookings of its whole course.
+def section_booking_numbers(history: RequestHistory, terms: Collection[str], address: str) -> set[int]:
+    """Return the bookings of the class that a key selects, or of all with a bare name, and their exams and make-ups.
 
     The result has all such bookings of `terms`, and may have some of overlapping terms.
     """
+    found = find_class_by_key(history, address)
     numbers = set[int]()
     for term, exam_terms in _terms_with_classes(history, terms):
-        own = _bookings_named(history, [term], {section})
-        # Sections that only share an exam do not share their lecturers or courses.
-        classes = [booking for booking in own if not is_short_booking(booking)] or own
-        courses = {course for booking in classes for course in _course_names(booking)}
-        # A list goes on using the former name of a renamed section, also for its exams.
-        courses.update(booking.registered_names[0] for booking in classes if booking.requirements.name == section)
-        # Another section's booking is named after that section, so it does not match the bare name of the course.
-        exams = filter(is_short_booking, _bookings_named(history, exam_terms, courses))
-        numbers.update(booking.number for booking in (*own, *exams))
-        numbers |= make_up_numbers(history, classes)
+        if found is not None and found.term != term:
+            continue
+        chains = term_chains(history, term)
+        if found is None:
+            own = _bookings_named(history, term, address)
+            classes = _classes_named(chains, own, address)
+        else:
+            own = _in_timetable(history, found.chain.bookings)
+            classes = [found.chain] if own else []
+        numbers.update(booking.number for booking in own)
+        for chain in classes:
+            numbers.update(exam.number for exam in _in_timetable(history, find_exams(chains, chain, exam_terms)))
+            numbers |= make_up_numbers(history, chain.bookings)
     return numbers
+
+
+def _classes_named(chains: TermChains, bookings: Sequence[Booking], name: str) -> list[ClassChain]:
+    # Sections that only share an exam do not share their lecturers or courses.
+    regular = [booking for booking in bookings if not is_short_booking(booking)] or bookings
+    members = []
+    for booking in regular:
+        position = booking.names.index(name) if name in booking.names else 0
+        members += members_of(booking)[position : position + 1]
+    return chains.chains_of(members)
+
+
+def is_exam(history: RequestHistory, booking: Booking) -> bool:
+    """Return whether staff made a booking for the students of a class. A short course of its own is no exam."""
+    if booking.owner:
+        return False
+    if booking.requirements.class_booking:
+        return True
+    terms = _terms_with_classes(history, [booking.term.name]) if is_short_booking(booking) else ()
+    return any(is_exam_in(term_chains(history, term), booking) for term, _ in terms)
 
 
 def course_booking_numbers(history: RequestHistory, terms: Collection[str], course: str) -> set[int]:
@@ -62,26 +89,16 @@ def _overlap(history: RequestHistory, term: str, other: str) -> bool:
     return calendar is not None and other_calendar is not None and calendar.overlaps(other_calendar)
 
 
-def was_ever_published(history: RequestHistory, name: str) -> bool:
-    """Return whether a course or section had this name in a published term, even if it was cancelled or renamed."""
+def was_ever_published(history: RequestHistory, address: str) -> bool:
+    """Return whether a key or the name of a course or section was ever valid in a published term."""
+    if find_class_by_key(history, address) is not None:
+        return True
     for term in filter(history.is_published, reversed(history.terms)):
-        for booking in history.candidates_by_name(term, [name]):
-            for version in () if booking.owner else published_versions(history, booking):
-                is_shown = version.state == CONFIRMED or version.past_placements or _is_announcement(version)
-                names = program_names(version.program, version.requirements).union(section_names(version))
-                if is_shown and name in names:
+        for booking in history.candidates_by_name(term, [address]):
+            for version in () if booking.owner else shown_versions(history, booking):
+                if address in program_names(version.program, version.requirements).union(section_names(version)):
                     return True
     return False
-
-
-def published_versions(history: RequestHistory, booking: Booking) -> Iterator[Booking]:
-    """Yield a booking after each event that may have changed what visitors see of it, oldest first."""
-    term = booking.term.name
-    seqs = {step.seq for step in booking.timeline(with_term_changes=True)}
-    seqs.update(history.rule_change_seqs(term))  # one of them may have published the term
-    for seq in sorted(seqs):
-        if 0 < booking.answered_seq <= seq <= booking.seq and history.is_published(term, seq):
-            yield booking.at(seq)
 
 
 def announced_denials(history: RequestHistory, bookings: Iterable[Booking]) -> dict[int, Times]:
@@ -90,7 +107,7 @@ def announced_denials(history: RequestHistory, bookings: Iterable[Booking]) -> d
     An imported list announces its sections, whereas any other denied request may never take place. A denial that was
     replaced keeps its past meetings, unless the section was dismissed.
     """
-    denials = list(filter(_is_announcement, bookings))
+    denials = list(filter(is_announcement, bookings))
     if not denials:
         return {}
     trace = DenialTrace.around(history, denials)
@@ -105,29 +122,15 @@ def announced_denials(history: RequestHistory, bookings: Iterable[Booking]) -> d
 
 def open_announcements(history: RequestHistory, bookings: Iterable[Booking]) -> set[int]:
     """Return the numbers of the `announced_denials` that still wait for a room."""
-    denials = list(filter(_is_announcement, bookings))
+    denials = list(filter(is_announcement, bookings))
     trace = DenialTrace.around(history, denials)
     return {denial.number for denial in denials if trace.is_open_despite_attempts(denial)}
 
 
-def _is_announcement(booking: Booking) -> bool:
-    return booking.state == DENIED and booking.requirements.has_list_row and not booking.dismissed_seq
-
-
-def is_short_booking(booking: Booking) -> bool:
-    """Return whether a booking lasts only a few weeks, as an exam does. A cancelled one counts as first booked."""
-    version = booking.at(booking.number) if booking.requirements.is_cancelled else booking
-    return is_short_event(version.requirements)
-
-
-def _bookings_named(history: RequestHistory, terms: Iterable[str], names: set[str]) -> list[Booking]:
-    matches: list[Booking] = []
-    for term in terms if names else ():
-        for booking in history.candidates_by_name(term, names):
-            # A requester can give a booking any name.
-            if not booking.owner and not names.isdisjoint(section_names(booking)):
-                matches.append(booking)
-    return _in_timetable(history, matches)
+def _bookings_named(history: RequestHistory, term: str, name: str) -> list[Booking]:
+    candidates = history.candidates_by_name(term, [name])
+    # A requester can give a booking any name.
+    return _in_timetable(history, [each for each in candidates if not each.owner and name in section_names(each)])
 
 
 def _in_timetable(history: RequestHistory, bookings: list[Booking]) -> list[Booking]:
@@ -139,14 +142,8 @@ def _in_timetable(history: RequestHistory, bookings: list[Booking]) -> list[Book
     ]
 
 
-def _course_names(booking: Booking) -> set[str]:
-    if not booking.requirements.group:
-        return set(section_names(booking))
-    return program_names(booking.program, booking.requirements).difference(section_names(booking))
-
-
 def make_up_numbers(history: RequestHistory, classes: Iterable[Booking]) -> set[int]:
-    """Return the approved requests that the instructors of these classes made under a class's name."""
+    """Return the approved requests that the instructors of these classes made for them."""
     numbers = set[int]()
     for booking in classes:
         versions = map(booking.at, (booking.number, *booking.revision_seqs))
@@ -157,11 +154,15 @@ def make_up_numbers(history: RequestHistory, classes: Iterable[Booking]) -> set[
 
 
 def _is_make_up_for(history: RequestHistory, request: Booking, booking: Booking) -> bool:
-    """Return whether an approved request has the name of a class that its owner teaches."""
+    """Return whether an approved request records, or else has the name of, a class that its owner teaches."""
     term, class_term = request.term.name, booking.term.name
     is_in_year_of_class = is_year(history, term) and _overlap(history, term, class_term)
     if not request.confirmed_seq or not (term == class_term or is_in_year_of_class):
         return False
+    if request.requirements.class_booking:
+        # The servers only store the number, so any requester could send that of another lecturer's class.
+        instructors = {*booking.requirements.instructors, *booking.at(request.number).requirements.instructors}
+        return request.requirements.class_booking == booking.number and request.owner in instructors
     # A make-up class still takes place if the class has since got another name or lecturer.
     for version in (booking, booking.at(request.number)):
         names = map(normalize_name, (version.full_name, *section_names(version)))

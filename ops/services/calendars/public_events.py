@@ -23,9 +23,9 @@ from ops.services.calendars.calendar_sections import (
 from ops.services.calendars.class_bookings import (
     announced_denials,
     course_booking_numbers,
-    published_versions,
     section_booking_numbers,
 )
+from ops.services.calendars.published_bookings import published_versions
 from projections.rooms.domain.origin import short_digest
 from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.domain.term_calendar import TermCalendar

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
-from ops.services.calendars.class_bookings import is_short_booking
+from ops.services.calendars.class_chains import is_short_booking
 from ops.text.actors import person_in_words, role_in_words
 from ops.text.amendments import summarize_meetings
 from ops.text.dates import booked_times_in_words, date_range_in_words, meeting_in_words, timestamp_in_words

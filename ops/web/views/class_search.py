@@ -7,10 +7,11 @@ from functools import partial
 from typing import Final, NamedTuple
 
 from ops.services.calendars.class_bookings import make_up_numbers, open_announcements
+from ops.services.calendars.class_keys import PublishedClass, address_of_booking, classes_of_booking
 from ops.text.dates import date_in_words, meetings_in_words
 from ops.text.meeting_times import time_range_in_words
 from ops.text.room_ranges import abbreviate_room_ids
-from ops.web.views.links import request_url, url_with_query
+from ops.web.views.links import SECTION, request_url, url_with_query
 from ops.web.views.schedule_blocks import Audience
 from ops.web.views.schedule_context import ScheduleContext
 from ops.web.views.versioned_cache import VersionedCache
@@ -41,8 +42,8 @@ class MeetingLine(NamedTuple):
 class FoundClass(NamedTuple):
     """A booking or a section without a room. `url` is empty if the audience has no page for it.
 
-    `has_phrase` is true if it contains the searched text as typed, and not only each of its words. `sections` are
-    the names that select it in a student's timetable, the one that the text matches first.
+    `has_phrase` is true if it contains the searched text as typed, and not only each of its words. `classes` are
+    those that a student can add to a timetable, the one that the text matches first.
     """
 
     name: str
@@ -51,7 +52,7 @@ class FoundClass(NamedTuple):
     lines: Sequence[MeetingLine]
     day: date | None = None
     has_phrase: bool = False
-    sections: Sequence[str] = ()
+    classes: Sequence[PublishedClass] = ()
 
 
 def find_classes(
@@ -82,7 +83,7 @@ def find_classes(
     classes = []
     for booking in bookings[:CLASSES_MAX]:
         found = cache.get(("class", context.cache_key, booking.number), partial(_describe_class, context, booking))
-        found = found._replace(has_phrase=has_phrase(booking), sections=_sections_to_add(booking, text))
+        found = found._replace(has_phrase=has_phrase(booking), classes=_classes_to_add(history, booking, text))
         # A booking whose meetings were all cancelled matters only while people may still go to one.
         if not booking.is_restorable or (found.day is not None and found.day >= context.today):
             classes.append(found)
@@ -92,12 +93,9 @@ def find_classes(
     return classes, max(len(bookings) - CLASSES_MAX, 0)
 
 
-def _sections_to_add(booking: Booking, text: str) -> list[str]:
+def _classes_to_add(history: RequestHistory, booking: Booking, text: str) -> list[PublishedClass]:
     """Put the cross-listed name that was searched first: the student's lab may have only that name."""
-    if booking.owner:
-        return []
-    names = dict.fromkeys((*booking.names, *booking.registered_names))
-    return sorted(names, key=lambda name: search_key(text) not in search_key(name))
+    return sorted(classes_of_booking(history, booking), key=lambda each: search_key(text) not in search_key(each.name))
 
 
 def _days_until(found: FoundClass, today: date) -> float:
@@ -220,6 +218,7 @@ def _class_url(context: ScheduleContext, booking: Booking) -> str:
         return request_url(booking.number)
     if booking.owner:
         return ""
-    subject = {"programa" if booking.name == booking.program else "grupo": booking.name}
     term = context.term_parameter if booking.term.name == context.term else ""
-    return url_with_query(audience.week_path, {"periodo": term, **subject})
+    return url_with_query(
+        audience.week_path, {"periodo": term, SECTION: address_of_booking(context.terms.history, booking)}
+    )

@@ -8,6 +8,7 @@ from datetime import date
 from functools import cache, partial
 from typing import NamedTuple
 
+from ops.services.calendars.class_keys import find_class_by_key, name_in_address
 from ops.web.views.class_meetings import ClassMeetings, NextMeeting
 from ops.web.views.links import SECTION
 from ops.web.views.schedule_blocks import Block
@@ -18,13 +19,18 @@ from ops.web.views.versioned_cache import VersionedCache
 class SubjectWeek(NamedTuple):
     """The week of one subject.
 
+    address       its value in the query string: a name, or the key of a class
+    name          its present name
+    title         only for a key
     requests      the numbers of its bookings
     nearest_day   if the week has no meeting, the date of the next one or else of the last one
     next_meeting  only for a section
     is_over       true for a section whose meetings are all in the past
     """
 
+    address: str
     name: str
+    title: str
     requests: frozenset[int]
     blocks: Mapping[date, Sequence[Block]]
     nearest_day: date | None
@@ -81,7 +87,14 @@ class ClassWeek:
         if self._kind == SECTION and (next_meeting := meetings.next_meeting()) is None:
             last_day = meetings.nearest_day(context.today)
             is_over = last_day is not None and last_day < context.today
-        return SubjectWeek(name, meetings.request_numbers, blocks, nearest_day, next_meeting, is_over)
+        shown_name, title = name, ""
+        if self._kind == SECTION:
+            history = context.terms.history
+            shown_name = name_in_address(history, name)
+            title = found.title if (found := find_class_by_key(history, name)) else ""
+        return SubjectWeek(
+            name, shown_name, title, meetings.request_numbers, blocks, nearest_day, next_meeting, is_over
+        )
 
     @property
     def nearest_day(self) -> date | None:
@@ -100,7 +113,7 @@ class ClassWeek:
         """Group the subjects that are the same class, because they are cross-listed."""
         groups: dict[frozenset[int] | str, list[SubjectWeek]] = {}
         for subject in self.subjects:
-            key = subject.requests if subject.exists and subject.requests else subject.name
+            key = subject.requests if subject.exists and subject.requests else subject.address
             groups.setdefault(key, []).append(subject)
         return list(groups.values())
 

@@ -92,10 +92,12 @@ def render_week_page(
         hours, columns = _build_room_columns(context, room, room_days)
     else:
         classes = ClassWeek(context, context_on, kind, names, cache)
+        shown_names = ", ".join(each.name for each in classes.subjects)
+        name = name and shown_names
         if not any(each.exists for each in classes.subjects):
             # A student must still be able to remove these sections from their timetable.
             if not timetable:
-                raise HTTPException(404, translate("week.none_such", name=", ".join(names)))
+                raise HTTPException(404, translate("week.none_such", name=shown_names))
             status = 404
         context = classes.context
         room = None
@@ -165,7 +167,7 @@ def _has_rooms(history: RequestHistory, classes: ClassWeek) -> bool:
 
 def _url_without_sections(context: ScheduleContext, names: Sequence[str], removed: Sequence[SubjectWeek]) -> str:
     audience = context.builder.audience
-    removed_names = {subject.name for subject in removed}
+    removed_names = {subject.address for subject in removed}
     remaining = [name for name in names if name not in removed_names]
     return context.url(audience.week_path, None, grupo=remaining) if remaining else audience.day_path
 

@@ -13,6 +13,7 @@ from ops.config.time_zone import today, zone_name
 from ops.services.calendars.calendar_events import CalendarEvent
 from ops.services.calendars.calendar_sections import PROGRAM, ROOM, SECTION, terms_shown_in_feeds
 from ops.services.calendars.class_bookings import was_ever_published
+from ops.services.calendars.class_keys import name_in_address
 from ops.services.calendars.public_events import select_public_events
 from ops.text.term_labels import term_label
 from ops.web.conditional_requests import revalidation_headers
@@ -74,6 +75,8 @@ def render_calendar_file(
         parts.append(
             cache.get(("calendar", chosen_term, parameter, name, today()), build_part, _CalendarPart.size_in_bytes)
         )
+    if parameter == links.SECTION:
+        names = tuple(name_in_address(history, name) for name in names)
     if not any(part.is_known for part in parts):
         raise HTTPException(404, translations_for(request)("week.none_such", name=", ".join(names)))
 
