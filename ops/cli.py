@@ -28,6 +28,9 @@ VERBS = {
         "ops.commands.backups.replace_machine:accept_machine",
         "Allow a replacement machine's keys and revoke the old ones.",
     ),
+    "add-reserve": _LazyCommand(
+        "ops.commands.machines.add_reserve:add_reserve", "Add a reserve server beside the witness of a pair."
+    ),
     "allocations": _LazyCommand(
         "ops.commands.rooms.listings.allocations:allocations", "Show the rooms allocated to each program."
     ),
@@ -124,7 +127,18 @@ SECTIONS = {
         "room",
     ),
     "Look up and audit": ("allocations", "program", "explain", "replay", "audit", "log"),
-    "Set up a cluster": ("init", "join", "config", "keys", "mail", "engine", "server", "witness", "faculty"),
+    "Set up a cluster": (
+        "init",
+        "join",
+        "add-reserve",
+        "config",
+        "keys",
+        "mail",
+        "engine",
+        "server",
+        "witness",
+        "faculty",
+    ),
     "Operate a cluster": ("status", "people", "erase", "prometheus", "metrics", "switchover", "upgrade"),
     "Back up and recover": ("backup", "restore", "replace-machine", "accept-machine", "replace-witness"),
     "Test and measure": ("drill", "sim", "report"),

@@ -154,7 +154,7 @@ def render_toml(config: ClusterConfig, root: Path, *, for_editing: bool = False)
     timing = _render_editable_timing(config.timing) if for_editing else pairs(config.timing)
     lines = [*pairs(config), *terms, "", "[timing]", *timing, "", "[limits]", *pairs(config.limits)]
     for server in config.servers:
-        lines += ["", "[[servers]]", *pairs(server)]
+        lines += ["", render_server(server, root).rstrip()]
     lines += ["", "[witness]", *pairs(config.witness)]
     for part in config.parts:
         lines += ["", "[[parts]]", *pairs(part)]
@@ -204,6 +204,11 @@ def _render_editable_timing(timing: TimingConfig) -> list[str]:
         else:
             lines.append(f"# {key} = {value}")
     return lines
+
+
+def render_server(server: ServerConfig, root: Path) -> str:
+    """Serialize a server as a `[[servers]]` table."""
+    return "".join(f"{line}\n" for line in ("[[servers]]", *_render_toml_assignments(server, root)))
 
 
 def render_faculties(faculties: Iterable[FacultyConfig], root: Path) -> str:

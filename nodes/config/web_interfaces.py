@@ -68,8 +68,9 @@ def web_interfaces(config: ClusterConfig) -> list[WebInterfaceConfig]:
         return []
     by_address: dict[str, WebInterfaceConfig] = {}
     for server in config.servers:
-        interface = web_interface(config, server)
-        by_address.setdefault(interface.http, interface)
+        if server.has_web_interface:
+            interface = web_interface(config, server)
+            by_address.setdefault(interface.http, interface)
     return list(by_address.values())
 
 

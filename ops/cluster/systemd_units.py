@@ -155,8 +155,8 @@ def build_units(config: ClusterConfig, directory: Path) -> Iterator[SystemdUnit]
         yield build_service_unit("witness", "witness", "witness")
     if faculties := [str(faculty.id) for faculty in config.faculties if faculty.data.exists()]:
         yield build_service_unit("faculties", "faculties", "faculty", *faculties)
-    if servers:
-        interface = web_interface(config, servers[0])
+    if web_servers := [server for server in servers if server.has_web_interface]:
+        interface = web_interface(config, web_servers[0])
         socket_paths = [] if interface.socket is None else [interface.socket.parent]
         sandbox = _build_sandbox(own_paths + socket_paths, "CAP_NET_BIND_SERVICE" if interface.port < 1024 else "")
         yield build_service_unit("web", "pages", "web", type_="exec", sandbox=sandbox)

@@ -22,6 +22,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import replace
 from datetime import UTC, date, datetime
 from pathlib import Path
+from stat import S_ISVTX
 from typing import Any
 
 from es.atomic_files import create_directory, write_file
@@ -195,7 +196,7 @@ def prepare_cluster(
             base_port=local_config.base_port,
             engine=local_nats_engine_config(local_config) if engine else None,
         )
-        create_directory(directory)
+        create_private_directory(directory)
         with lock_cluster_directory(directory):
             _create_cluster(new_config, directory, rooms)
     config = load(path, os.environ, overrides, names=sample_faculty_names())
@@ -301,7 +302,7 @@ def _renumber_ports(config: ClusterConfig, directory: Path, base_port: int) -> C
     """Return the configuration with all ports renumbered from `base_port`."""
     check_base_port(base_port)
     servers = tuple(
-        replace(default_server(i, server.name, directory, base_port), data=server.data)
+        replace(default_server(i, server.name, directory, base_port), data=server.data, reserve=server.reserve)
         for i, server in enumerate(config.servers)
     )
     faculties = []
@@ -336,6 +337,17 @@ def read_process_ids(directory: Path) -> Mapping[str, Any]:
     except FileNotFoundError, ValueError:
         return {}
     return processes if isinstance(processes, dict) else {}
+
+
+def create_private_directory(directory: Path) -> None:
+    """Create a directory that only its owner can enter, or restrict an existing one if it is empty.
+
+    A directory with other files, or a shared one such as /tmp, keeps the mode that its owner chose.
+    """
+    create_directory(directory, 0o700)
+    if not list_directory_contents(directory) and not directory.stat().st_mode & S_ISVTX:
+        with suppress(PermissionError):  # it belongs to another user, or its file system has no modes
+            directory.chmod(0o700)
 
 
 def list_directory_contents(directory: Path) -> list[Path]:

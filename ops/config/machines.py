@@ -8,10 +8,21 @@ from typing import Final, NamedTuple
 from urllib.parse import urlsplit
 lazy import socket
 
-from nodes.config.cluster import ClusterConfig, ConfigError, FacultyConfig, ServerConfig, http_address
+from nodes.config.cluster import (
+    SERVERS_MIN,
+    ClusterConfig,
+    ConfigError,
+    FacultyConfig,
+    ServerConfig,
+    default_min_copies,
+    default_server,
+    http_address,
+)
 from nodes.config.web_interfaces import web_interface
 
 WITNESS: Final = "witness"
+RESERVE: Final = "reserve"
+"""The name of the server that is added beside the witness. Its machine keeps the name WITNESS."""
 MACHINE_FILE: Final = "machine"
 """The file in which `aulario join` records which machine a cluster directory belongs to."""
 
@@ -26,6 +37,15 @@ class ClusterMachine(NamedTuple):
     faculties: tuple[FacultyConfig, ...]
 
     @property
+    def has_web_interface(self) -> bool:
+        return any(server.has_web_interface for server in self.servers)
+
+    @property
+    def regular_servers(self) -> tuple[ServerConfig, ...]:
+        """Its servers other than the reserve."""
+        return tuple(server for server in self.servers if not server.reserve)
+
+    @property
     def process_names(self) -> list[str]:
         names = [f"server-{server.name}" for server in self.servers]
         if self.has_witness:
@@ -35,12 +55,12 @@ class ClusterMachine(NamedTuple):
     @property
     def description(self) -> str:
         """Its processes in words, such as "the witness and the faculties"."""
-        parts = [f"server {server.name}" for server in self.servers]
+        parts = ["the reserve" if server.reserve else f"server {server.name}" for server in self.servers]
         if self.has_witness:
             parts.append("the witness")
         if self.faculties:
             parts.append("the faculties")
-        return " and ".join(parts)
+        return " and ".join(filter(None, [", ".join(parts[:-1]), *parts[-1:]]))
 
 
 def list_machines(config: ClusterConfig) -> list[ClusterMachine]:
@@ -48,7 +68,8 @@ def list_machines(config: ClusterConfig) -> list[ClusterMachine]:
     witness_host = _endpoint_host(config.witness.endpoint) if config.engine is None else None
     names_by_host: dict[str, str] = {}
     for server in config.servers:
-        names_by_host.setdefault(_endpoint_host(server.requests), server.name)
+        host = _endpoint_host(server.requests)
+        names_by_host.setdefault(host, WITNESS if (server.name, host) == (RESERVE, witness_host) else server.name)
     if witness_host is not None:
         names_by_host.setdefault(witness_host, WITNESS)
     for faculty in config.faculties:
@@ -91,14 +112,18 @@ def check_reachable_address(machine: ClusterMachine) -> None:
         )
 
 
-def config_with_hosts(config: ClusterConfig, hosts: Mapping[str, str]) -> ClusterConfig:
+def config_with_hosts(config: ClusterConfig, hosts: Mapping[str, str], *, adds_reserve: bool = True) -> ClusterConfig:
     """Return the configuration with its processes moved to `hosts`, which are keyed by server name or WITNESS.
 
     The faculties run beside the witness. Without a host for the witness, both run beside the last server, because the
-    first one starts as primary. Raise ConfigError if the hosts do not match the servers.
+    first one starts as primary. A server beside the witness is the reserve if two others run elsewhere. A pair whose
+    witness has its own machine gains a reserve there, with its data beside the witness's.
+
+    Raise ConfigError if the hosts do not match the servers.
     """
     server_hosts = [host for name, host in hosts.items() if name != WITNESS]
-    server_names = [server.name for server in config.servers]
+    placed_servers = [server for server in config.servers if server.name in hosts or not server.reserve]
+    server_names = [server.name for server in placed_servers]
     if hosts.keys() - {WITNESS} != set(server_names):
         raise ConfigError("--machine", f"give one address for each of the servers {', '.join(server_names)}")
     if len(set(server_hosts)) < len(server_hosts):
@@ -126,8 +151,30 @@ def config_with_hosts(config: ClusterConfig, hosts: Mapping[str, str]) -> Cluste
         )
         for faculty in config.faculties
     )
-    servers = tuple(_server_on_host(config, server, hosts[server.name]) for server in config.servers)
-    return replace(config, servers=servers, witness=witness, faculties=faculties)
+    allows_reserve = config.engine is None and len(placed_servers) > SERVERS_MIN
+    servers = []
+    for server in placed_servers:
+        host = hosts[server.name]
+        servers.append(_server_on_host(config, server, host, is_reserve=allows_reserve and host == witness_host))
+    if adds_reserve and len(servers) == SERVERS_MIN and witness_host not in server_hosts:
+        servers.append(new_reserve(config, witness.data.parent, witness_host))
+
+    regular_names = [server.name for server in servers if not server.reserve]
+    keeps_roles = [server.reserve for server in servers] == [server.reserve for server in config.servers]
+    return replace(
+        config,
+        servers=tuple(servers),
+        witness=witness,
+        faculties=faculties,
+        preferred=config.preferred if config.preferred in regular_names else regular_names[0],
+        min_copies=config.min_copies if keeps_roles else default_min_copies(len(servers)),
+    )
+
+
+def new_reserve(config: ClusterConfig, directory: Path, host: str) -> ServerConfig:
+    """Return the reserve of a pair, with the default ports of a third server."""
+    server = default_server(SERVERS_MIN, RESERVE, directory, config.base_port)
+    return _server_on_host(config, server, host, is_reserve=True)
 
 
 def _is_loopback(host: str) -> bool:
@@ -137,7 +184,7 @@ def _is_loopback(host: str) -> bool:
         return "localhost" in host.split(".")  # `aulario join` checks what other names resolve to
 
 
-def _server_on_host(config: ClusterConfig, server: ServerConfig, host: str) -> ServerConfig:
+def _server_on_host(config: ClusterConfig, server: ServerConfig, host: str, *, is_reserve: bool) -> ServerConfig:
     return replace(
         server,
         requests=_endpoint_with_host(server.requests, host),
@@ -146,7 +193,8 @@ def _server_on_host(config: ClusterConfig, server: ServerConfig, host: str) -> S
         beacons=_endpoint_with_host(server.beacons, host),
         repair=_endpoint_with_host(server.repair, host),
         http=_endpoint_with_host(server.http, host),
-        web_http=_endpoint_with_host(web_interface(config, server).http, host),
+        web_http=None if is_reserve else _endpoint_with_host(web_interface(config, server).http, host),
+        reserve=is_reserve,
     )
 
 

@@ -194,7 +194,7 @@ def up(
     if faculties is not None:
         _warn_of_omitted_faculties(directory, config)
     interrupt_on_signals()
-    has_web = config.application == ROOMS and not no_web and (machine is None or bool(machine.servers))
+    has_web = config.application == ROOMS and not no_web and (machine is None or machine.has_web_interface)
     preload = ["ops.web.process"] if has_web else []
     with running_cluster(
         directory, config, whole=False, shared=not apart, preload=preload, on_slow_start=warn if restart else None

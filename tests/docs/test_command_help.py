@@ -13,7 +13,7 @@ from tests.contract.command_lines import all_commands, find_unknown_word
 REPOSITORY = Path(__file__).parents[2]
 EXPECTED = {
     "demo", "up", "server", "witness", "faculty", "request", "status", "switchover", "backup", "restore", "init",
-    "join", "replace-machine", "accept-machine",
+    "join", "add-reserve", "replace-machine", "accept-machine",
     "replace-witness", "config validate", "config show", "config ports",
     "log tail", "log show", "log verify", "log checkpoint", "log export",
     "audit check", "drill kill-primary", "drill freeze", "drill partition", "drill rolling-restart",

@@ -184,6 +184,11 @@ class ServerConfig:
     web_host: str | None = None
     reserve: bool = False
 
+    @property
+    def has_web_interface(self) -> bool:
+        """Whether its machine serves the pages, and has their secrets. A reserve's does only if `web_http` is set."""
+        return not self.reserve or self.web_http is not None
+
 
 @dataclass(frozen=True, slots=True)
 class WitnessConfig:

@@ -2,8 +2,8 @@
 
 A bundle is the line `aulario-bundle FORMAT SHA256`, followed by a ZIP archive that has this checksum:
 
-    cluster/      files for the cluster's directory: `aulario.toml`, `machine`, any room list, and for a server
-                  any certificate and its key in `tls/`, and any client secret and session key in `oidc/`
+    cluster/      files for the cluster's directory: `aulario.toml`, `machine`, any room list, and for a web
+                  interface any certificate and its key in `tls/`, and any client secret and session key in `oidc/`
     keys/         the cluster's public keys, and this machine's secret keys
     programs/ID   the program ids of a faculty that runs on this machine
     log/          after a restore, the backup's events; only in the bundle of the preferred server
@@ -20,21 +20,23 @@ from pathlib import Path
 from typing import IO, Final
 
 from es.atomic_files import replace_file
-from nodes.config.web_proxy import WebConfig
+from nodes.config.cluster import ClusterConfig
 from ops.errors import INTEGRITY, USAGE, OperationError
 
-FORMAT: Final = 3
+FORMAT: Final = 4
 SUFFIX: Final = ".bundle"
 CLUSTER, KEYS, PROGRAMS, LOG = "cluster", "keys", "programs", "log"
 GENERATION: Final = "generation"
+RESERVE_CLUSTER: Final = "reserve"
+"""The file that marks the keys file of `aulario add-reserve`. It has the cluster's id."""
 
 _HEADER: Final = re.compile(rb"aulario-bundle (\d+) ([0-9a-f]{64})\n")
 _HEADER_BYTES_MAX: Final = 100
 
 
-def pack_bundle(contents: Path, path: Path, web: WebConfig | None = None) -> None:
+def pack_bundle(contents: Path, path: Path, config: ClusterConfig | None = None) -> None:
     """Write the files under `contents` to a bundle that only its owner can read. The file is replaced atomically."""
-    bundle_format = _lowest_format(contents, web or WebConfig())
+    bundle_format = 1 if config is None else _lowest_format(contents, config)
     with replace_file(path, 0o600) as file:
         archive_offset = file.write(_bundle_header(bundle_format, "0" * 64))
         with zipfile.ZipFile(file, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False) as archive:
@@ -66,12 +68,14 @@ def unpack_bundle(path: Path, contents: Path) -> None:
         member.chmod(0o700 if member.is_dir() else 0o600)
 
 
-def _lowest_format(contents: Path, web: WebConfig) -> int:
+def _lowest_format(contents: Path, config: ClusterConfig) -> int:
     """Return the format of the first release that knows these files and settings, so that older ones refuse them."""
-    if web.oidc is not None:
+    if config.reserve_name is not None:
+        return 4
+    if config.web.oidc is not None:
         return 3
     # A release that ignored a generation would start a witness that stays empty.
-    if web.certificate is not None or (contents / GENERATION).exists():
+    if config.web.certificate is not None or (contents / GENERATION).exists():
         return 2
     return 1
 

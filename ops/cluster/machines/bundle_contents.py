@@ -26,11 +26,13 @@ def machine_principals(machine: ClusterMachine, config: ClusterConfig) -> list[P
     """Return the principals for which a machine has secret keys: its processes, and the users of its commands."""
     owners = [principals.WITNESS] if machine.has_witness else []
     for server in machine.servers:
-        owners += principals.server(server.name), principals.web(server.name)
+        owners.append(principals.server(server.name))
+        if server.has_web_interface:
+            owners.append(principals.web(server.name))
     owners += [principals.faculty(faculty.id) for faculty in machine.faculties]
-    if machine.servers:
+    if machine.has_web_interface:
         owners += LOCAL
-    usable_faculties = config.faculties if machine.servers else machine.faculties
+    usable_faculties = config.faculties if machine.has_web_interface else machine.faculties
     return owners + [principals.program(faculty.id) for faculty in usable_faculties]
 
 
@@ -51,11 +53,11 @@ def copy_settings(config: ClusterConfig, directory: Path, machine: ClusterMachin
     files = [config.catalog]
     if config.engine is not None and machine.servers:
         files += config.engine.credentials, config.engine.ca
-    if config.mail is not None and config.mail.enabled and machine.servers:
+    if config.mail is not None and config.mail.enabled and machine.has_web_interface:
         files += config.mail.password_file, config.mail.ca
-    if machine.servers:
+    if machine.has_web_interface:
         files += config.web.certificate, config.web.key
-    if config.web.oidc is not None and machine.servers:
+    if config.web.oidc is not None and machine.has_web_interface:
         # A restored cluster lacks these files, and runs without this sign-in until it has them.
         oidc_files = config.web.oidc.client_secret_file, config.web.oidc.ca, directory / SESSION_KEY_FILE
         files += [path for path in oidc_files if path is not None and path.exists()]
@@ -114,5 +116,5 @@ def write_bundles(
                 (root / bundle.LOG / DATA_FILE).symlink_to(preferred.data / DATA_FILE)
                 if (directory / "web").exists():
                     shutil.copytree(directory / "web", root / bundle.CLUSTER / "web")
-            bundle.pack_bundle(root, path, config.web)
+            bundle.pack_bundle(root, path, config)
     return bundles, notes

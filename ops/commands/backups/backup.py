@@ -27,7 +27,7 @@ from ops.cluster.status_polling import Plain, explain_no_response, fetch_cluster
 from ops.commands.cluster.grants import open_grant_log
 from ops.commands.terminal.options import directory_option
 from ops.commands.terminal.wrapping import echo
-from ops.config.directory import RESTORED_FROM_FILE, config_in_force, is_cluster_directory
+from ops.config.directory import RESTORED_FROM_FILE, config_in_force, create_private_directory, is_cluster_directory
 from ops.errors import UNREACHABLE, OperationError, classify_error
 from ops.log.backup_directory import (
     ARCHIVE_PREFIX,
@@ -104,6 +104,7 @@ def _back_up(config: ClusterConfig, directory: Path, target: Path, *, final: boo
     source = call_in_child_process(directory, partial(choose_current_log, config, local_logs))
     # Collect the checkpoints before copying the log, so that the copy covers them.
     checkpoint_evidence = collect_checkpoint_evidence(source.data_dir, config)
+    create_private_directory(target)
     _set_aside_replaced_backup(directory, config.cluster_id, source.data_dir, target)
     _mark_moved_backups_complete(target)
     call_in_child_process(

@@ -12,7 +12,7 @@ import click
 import msgspec
 
 from nodes.config.cluster import ClusterConfig, ConfigError
-from nodes.config.web_interfaces import web_interface
+from nodes.config.web_interfaces import web_interface, web_interfaces
 from nodes.keys.allow_list import PROCESS_KINDS, AllowList
 from nodes.keys.key_management import LOCAL
 from nodes.keys.machine_keys import create_machine_keys, recorded_fingerprints, replace_machine_keys
@@ -29,7 +29,7 @@ from ops.cluster.session_key import (
     generate_session_key,
     read_session_key,
 )
-from ops.cluster.status_polling import connected_processes, fetch_cluster_status, process_label
+from ops.cluster.status_polling import Plain, connected_processes, fetch_cluster_status, process_label
 from ops.commands.cluster.grants import open_grant_store, warn_if_not_replicated
 from ops.commands.terminal.options import FILE_THERE, directory_option
 from ops.commands.terminal.output import print_notes
@@ -39,12 +39,14 @@ from ops.config.certificate import load_certificate
 from ops.config.directory import load_next_start_config
 from ops.config.local_servers import is_local_host
 from ops.config.machines import ClusterMachine, find_machine, list_machines
+from ops.config.web_address import is_reserve_machine
 from ops.errors import REFUSED, USAGE, OperationError
 from ops.log.program_ids import read_program_ids
 from ops.log.reader import local_log_directories
 from ops.text.formatting import format_count
 
 REPLACEMENT_FILE: Final = "replacement.json"
+_RESTORE_ADVICE: Final = "run `aulario backup --final` here, and restore that backup to all machines"
 
 
 class Replacement(msgspec.Struct):
@@ -64,7 +66,8 @@ def replace_machine(name: str, directory: Path, compromised: bool) -> None:
 
     Run this on a surviving server's machine; the cluster keeps serving. The bundle has new keys, and the old machine's
     keys are revoked here. To do the same on each other machine, pass NAME.keys to aulario accept-machine.
-    To replace the witness's machine, every server must be running.
+    To replace the witness's machine, the servers on the other machines must be running, and the reserve must not be
+    in sync.
 
     \b
     Examples:
@@ -75,15 +78,16 @@ def replace_machine(name: str, directory: Path, compromised: bool) -> None:
     config = load_next_start_config(directory)
     machine = find_machine(config, name)
     local_logs = local_log_directories(config)
+    _require_secrets_of_pages(config)
     _check_replaceable(config, machine, compromised=compromised)
-    generation = _next_witness_generation(config) if machine.has_witness else None
+    generation = _next_witness_generation(config, machine) if machine.has_witness else None
     program_ids = read_program_ids(local_logs[0]) if machine.faculties else {}
     unrecorded_keys = _find_unrecorded_keys(config)
     also_revoke = []
     if config.servers[0] in machine.servers and not recorded_fingerprints(config.keys, name):
         # Clusters installed without bundles kept the default users' keys on the first machine.
         also_revoke = [key.fingerprint for key in unrecorded_keys if key.principal in LOCAL]
-    exposed_session_key = read_session_key(directory) if compromised and machine.servers else None
+    exposed_session_key = read_session_key(directory) if compromised and machine.has_web_interface else None
     new_session_key = generate_session_key()
 
     bundle_path = Path(f"{name}{bundle.SUFFIX}")
@@ -101,7 +105,7 @@ def replace_machine(name: str, directory: Path, compromised: bool) -> None:
         add_program_ids(contents, machine, program_ids)
         if generation is not None:
             (contents / bundle.GENERATION).write_text(f"{generation}\n", encoding="utf-8")
-        bundle.pack_bundle(contents, bundle_path, config.web)
+        bundle.pack_bundle(contents, bundle_path, config)
 
         for key in new_keys:
             add_to_allow_list(announcement, key)
@@ -112,7 +116,7 @@ def replace_machine(name: str, directory: Path, compromised: bool) -> None:
     _apply_key_replacement(config, name, new_keys, revoked)
     store = open_grant_store(config, directory)
     _list_or_revoke_grants(store, name, compromised=compromised)
-    if compromised and machine.servers and store.log.directory.people:
+    if compromised and machine.has_web_interface and store.log.directory.people:
         echo("warning: the old machine could change people's roles; review `aulario people list`", err=True)
     if exposed_session_key is not None:
         new_session_key.save(directory)
@@ -145,6 +149,8 @@ def accept_machine(path: Path, directory: Path) -> None:
     with TemporaryDirectory() as temporary:
         contents = Path(temporary)
         bundle.unpack_bundle(path, contents)
+        if (contents / bundle.RESERVE_CLUSTER).exists():
+            raise OperationError(f"{path} has the key of a new reserve; pass it to `aulario add-reserve`", USAGE)
         if not (contents / REPLACEMENT_FILE).exists():
             raise OperationError(f"{path} is a machine's bundle; pass the .keys file that was written with it", USAGE)
         replacement = msgspec.json.decode((contents / REPLACEMENT_FILE).read_bytes(), type=Replacement)
@@ -190,13 +196,13 @@ def _revoke_session_key(config: ClusterConfig, store: GrantStore, key: SessionKe
     click.echo(f"revoked and replaced the session key {key.fingerprint}, so its users must sign in again")
     remedy = "replace it at the provider, and on every server's machine"
     echo(f"warning: the old machine has the client secret of [web.oidc]; {remedy}", err=True)
-    if len(config.servers) > 2:
+    if len(web_interfaces(config)) > 2:
         echo(f"next: copy {SESSION_KEY_FILE} to the machines of the other surviving servers", err=True)
 
 
 def _warn_of_certificate(config: ClusterConfig, machine: ClusterMachine, *, compromised: bool) -> None:
     """Warn if the new machine needs another certificate. A certificate must not delay the replacement of a server."""
-    if config.web.certificate is None or config.web.key is None or not machine.servers:
+    if config.web.certificate is None or config.web.key is None or not machine.has_web_interface:
         return
     if compromised:
         echo("warning: the old machine has the certificate's key; have it revoked, and renew with a new key", err=True)
@@ -206,34 +212,45 @@ def _warn_of_certificate(config: ClusterConfig, machine: ClusterMachine, *, comp
         echo(f"warning: the new web interface cannot start with this machine's certificate: {error}", err=True)
 
 
+def _require_secrets_of_pages(config: ClusterConfig) -> None:
+    """Raise OperationError on the reserve's machine, which cannot give a new web interface its secrets."""
+    if is_reserve_machine(config):
+        raise OperationError(
+            "the reserve's machine lacks the secrets for a bundle; run this command on another server's machine or, "
+            f"if none remains, {_RESTORE_ADVICE}",
+            REFUSED,
+        )
+
+
 def _check_replaceable(config: ClusterConfig, machine: ClusterMachine, *, compromised: bool) -> None:
-    restore_advice = "run `aulario backup --final` here, and restore that backup to all machines"
     if is_local_host(machine.host) and any(server.data.exists() for server in machine.servers):
         raise OperationError(f"this is machine {machine.name}; run this command on another server's machine", REFUSED)
-    if machine.has_witness and machine.servers:
+    if machine.has_witness and machine.regular_servers:
         raise OperationError(
-            f"machine {machine.name} also has the witness, whose rebuild needs that server's data; {restore_advice}",
+            f"machine {machine.name} also has the witness, whose rebuild needs that server's data; {_RESTORE_ADVICE}",
             REFUSED,
         )
 
     status = fetch_cluster_status(config)
     connected = connected_processes(status)  # its HTTP port may be closed to this machine
     running_error = f"machine {machine.name} is still running; stop it first, or pass --compromised"
+    names = {server.name for server in machine.servers}
+    servers = [server for server in status["servers"] if server["name"] in names]
+    has_running_server = any(server["alive"] or process_label(server) in connected for server in servers)
     if machine.has_witness:
-        if (status["witness"]["alive"] or "witness" in connected) and not compromised:
+        if (status["witness"]["alive"] or "witness" in connected or has_running_server) and not compromised:
             raise OperationError(running_error, REFUSED)
+        _require_resting_reserve(status["servers"], machine)
         return
 
-    names = {server.name for server in machine.servers}
     in_sync = status.get("witness", {}).get("in_sync")
     if in_sync and set(in_sync) <= names:
         raise OperationError(
             f"only machine {machine.name} has the newest events, so no other server can take over; "
-            f"repair it, or, to accept their loss, {restore_advice}",
+            f"repair it, or, to accept their loss, {_RESTORE_ADVICE}",
             REFUSED,
         )
-    servers = [server for server in status["servers"] if server["name"] in names]
-    if not any(server["alive"] or process_label(server) in connected for server in servers):
+    if not has_running_server:
         return
     if not compromised:
         raise OperationError(running_error, REFUSED)
@@ -245,10 +262,24 @@ def _check_replaceable(config: ClusterConfig, machine: ClusterMachine, *, compro
         )
 
 
-def _next_witness_generation(config: ClusterConfig) -> int:
+def _require_resting_reserve(servers: Sequence[Plain], machine: ClusterMachine) -> None:
+    """Raise OperationError if the machine's reserve is in sync, because its disk may have a newer register (R10)."""
+    in_sync = max(servers, key=lambda server: server["epoch"] or 0)["in_sync"] or ()
+    if any(server.name in in_sync for server in machine.servers):
+        raise OperationError(
+            f"the reserve is in sync ({', '.join(in_sync)}), so a new witness would need its data; if machine "
+            f"{machine.name} can run, start it and run `aulario status --wait` first; otherwise run "
+            "`aulario backup --final` on the machine of an in-sync server, and restore that backup to all machines",
+            REFUSED,
+        )
+
+
+def _next_witness_generation(config: ClusterConfig, machine: ClusterMachine) -> int:
     """Return a generation above any that a server knows. Raise OperationError if the witness cannot be replaced now."""
     statuses = []
     for server in config.servers:
+        if server in machine.servers:
+            continue
         status = fetch_status(server.http) or {}
         if (status.get("cluster_id"), status.get("name")) != (config.cluster_id, server.name):
             raise OperationError(

@@ -10,7 +10,7 @@ from pathlib import Path
 import click
 
 from es.atomic_files import copy_directory, copy_file, create_directory, write_file
-from nodes.config.cluster import BASE_PORTS, ROOMS, ClusterConfig
+from nodes.config.cluster import BASE_PORTS, ROOMS, ClusterConfig, default_min_copies
 from nodes.config.file import load, render_toml
 from nodes.keys.key_management import create_missing_keys
 from nodes.replication.datadir import create_data_directories, restore_register
@@ -30,7 +30,13 @@ from ops.commands.terminal.wrapping import echo
 from ops.config.application_lookup import initial_principals
 from ops.config.cluster_options import ClusterOptions
 from ops.config.command_lines import pasteable_command, pasteable_option
-from ops.config.directory import RESTORED_FROM_FILE, ROOMS_FILE, config_path, list_directory_contents
+from ops.config.directory import (
+    RESTORED_FROM_FILE,
+    ROOMS_FILE,
+    config_path,
+    create_private_directory,
+    list_directory_contents,
+)
 from ops.config.machines import ClusterMachine, config_with_hosts, list_machines
 from ops.config.sample_faculties import sample_faculty_names
 from ops.config.time_zone import set_display_zone
@@ -73,8 +79,9 @@ def restore(
     Calendar feeds keep their URLs, whereas sign-in links, sessions and API tokens end. All are listed.
     A backup has no private key, so HTTPS needs --certificate and --key again.
 
-    The addresses stay the same, unless --machine gives others. If they belong to several machines, the directory also
-    gets a bundle for each; see aulario join. To rehearse on one host, run `aulario up --base-port` in the directory.
+    The addresses stay the same, unless --machine gives others, which also decides on a reserve as in aulario init.
+    With several machines, the directory gets a bundle for each; see aulario join. To rehearse on one host, run
+    `aulario up --base-port` in the directory.
 
     \b
     Examples:
@@ -105,7 +112,7 @@ def restore(
         config = replace(config, web=replace(config.web, certificate=None, key=None))
         remedy = f"to keep it, delete {directory} and restore again with --certificate and --key"
         echo(f"warning: restoring without HTTPS, because a backup has no private key; {remedy}", err=True)
-    create_directory(directory)
+    create_private_directory(directory)
     if config.catalog is not None:
         copy_file(target / backup_directory.ROOMS, config.catalog)
     copy_directory(target / "keys", config.keys)
@@ -184,6 +191,7 @@ def _build_restored_config(directory: Path, target: Path) -> ClusterConfig:
         catalog=directory / ROOMS_FILE if (target / backup_directory.ROOMS).exists() else None,
         servers=tuple(replace(server, data=directory / f"server-{server.name}") for server in config.servers),
         witness=replace(config.witness, data=directory / "witness"),
+        min_copies=config.min_copies if config.engine is None else default_min_copies(len(config.servers)),
         engine=None,  # the JetStream stream belongs to the old cluster
         mail=config.mail and replace(config.mail, enabled=False),  # a rehearsal must not write to real people
         faculties=tuple(replace(faculty, data=directory / f"faculty-{faculty.id}") for faculty in config.faculties),
@@ -205,7 +213,7 @@ def _print_missing_files(config: ClusterConfig, directory: Path) -> None:
             missing[purpose] = path.relative_to(directory) if path.is_relative_to(directory) else path
     if missing:
         click.echo(
-            "A backup lacks these files. Put them on each server's machine, relative to the cluster's directory:"
+            "A backup lacks these files. Put them beside each web interface, relative to the cluster's directory:"
         )
     for purpose, path in missing.items():
         click.echo(f"  {path}  {purpose}")
@@ -248,4 +256,6 @@ def print_restored_grants(grants: RestoredGrants, directory: Path | None) -> Non
         options = [pasteable_option("--as", principal) for principal in token.principals]
         click.echo(f"  {printable_text(pasteable_command('web token new', [token.name], *options, dir_option))}")
     if directory is None and (grants.feeds or grants.tokens):
-        click.echo("Run these commands on a server's machine, with the directory that `aulario join` created.")
+        click.echo(
+            "Run these commands on a machine with a web interface, with the directory that `aulario join` created."
+        )

@@ -109,8 +109,9 @@ def init(
     An existing aulario.toml is never changed, and options that conflict with it are rejected.
 
     With --machine, write a bundle for each machine instead, to the current directory unless --dir is given; see
-    aulario join. The faculties run beside the witness, which by default runs beside the last server. Such a
-    cluster refuses requests until you import its rooms.
+    aulario join. The faculties run beside the witness, which by default runs beside the last server. With three
+    machines, the witness's also runs a reserve server, so that every booking is on two disks even after a failure;
+    --servers 2 omits it. A cluster on several machines refuses requests until you import its rooms.
 
     \b
     Examples:

@@ -9,7 +9,7 @@ from ops.cluster.grants.log import GrantLog
 from ops.cluster.grants.store import GrantStore
 from ops.commands.log.queries import warn_if_outdated
 from ops.commands.terminal.wrapping import echo
-from ops.config.web_address import local_web_interface
+from ops.config.web_address import local_web_interface, refuse_on_reserve_machine
 from ops.log.local_log import LocalLog
 from projections.rooms.directory.state import Directory
 
@@ -27,6 +27,7 @@ def open_grant_log(config: ClusterConfig, *, asks_primary: bool = True) -> Grant
 
 
 def open_grant_store(config: ClusterConfig, directory: Path) -> GrantStore:
+    refuse_on_reserve_machine(config)
     return GrantStore(config, directory, open_grant_log(config))
 
 

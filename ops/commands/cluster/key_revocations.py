@@ -25,9 +25,9 @@ class LoggedRevocation(NamedTuple):
 
 
 def can_log_revocation(config: ClusterConfig, owner: Principal) -> bool:
-    """Return whether this is a server's machine, and the log records the revocation of this principal's keys."""
-    has_server = any(server.data.exists() for server in config.servers)
-    return config.application == ROOMS and owner.kind in ROLES and has_server
+    """Return whether this machine has a web interface, and the log records the revocation of this principal's keys."""
+    has_web_interface = any(server.has_web_interface and server.data.exists() for server in config.servers)
+    return config.application == ROOMS and owner.kind in ROLES and has_web_interface
 
 
 def log_key_revocations(

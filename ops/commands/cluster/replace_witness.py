@@ -22,7 +22,7 @@ from ops.config.directory import config_path, load_next_start_config
 from ops.config.machines import MACHINE_FILE, ClusterMachine, list_machines
 from ops.errors import REFUSED, OperationError
 from ops.log.program_ids import create_program_registry, read_program_ids
-lazy from nodes.replication.datadir import export_registers, exported_register_servers
+lazy from nodes.replication.datadir import export_registers, exported_register_servers, initialise_server
 
 
 @click.command("replace-witness")
@@ -36,7 +36,7 @@ def replace_witness(new: Path, witness_only: bool, directory: Path) -> None:
 
     Stop all servers first. Run this on each server's machine in turn, copying NEW from one to the next and finally to
     the new machine. The first run creates new keys for the lost machine's processes, and every run allows them.
-    The faculties keep the program ids that are in the log.
+    The faculties keep the program ids that are in the log, and a reserve starts with an empty log.
 
     Run aulario witness --rebuild on the new machine before you start any server. Then delete the other copies of NEW,
     whose records are outdated as soon as a server starts.
@@ -61,19 +61,25 @@ def replace_witness(new: Path, witness_only: bool, directory: Path) -> None:
     new_keys = [
         secret.public for secret in stored_secrets(new / "keys", principal_kinds(config)) if secret.public is not None
     ]
+    for server in machine.servers:
+        if server.reserve:
+            initialise_server(new_config, new_config.server(server.name))
     keeps_faculties = bool(machine.faculties) and all(key.principal.kind != "faculty" for key in new_keys)
     for server in local_servers:
         export_registers(server, witness.data)
         if not keeps_faculties:
             _save_program_ids(server.data, new_config, machine)
     for keys in (new / "keys", config.keys):
-        if machine.servers or keeps_faculties:  # the machine's other keys remain in use
+        if machine.regular_servers or keeps_faculties:  # the machine's other keys remain in use
             for key in new_keys:
                 _allow_replacement_key(keys, key)
         else:
             replace_machine_keys(keys, machine.name, new_keys)
     known_names = exported_register_servers(witness.data)
-    missing_servers = [server.name for server in config.servers if server.name not in known_names]
+    # The rebuild names the reserve if it needs that server's state too.
+    missing_servers = [
+        server.name for server in config.servers if not server.reserve and server.name not in known_names
+    ]
     server_names = ", ".join(f"server {name}" for name in known_names)
     echo(f"{new}: saved the state of {server_names}")
     if missing_servers:
@@ -97,7 +103,9 @@ def _create_replacement_directory(new: Path, config: ClusterConfig, directory: P
     """Create the new cluster directory, with new keys for the processes of the lost machine."""
     create_directory(new, 0o700)
     copy_public_keys(config.keys, new / "keys")
-    create_machine_keys(new / "keys", machine_principals(machine._replace(servers=()), config), AllowList(config.keys))
+    reserves = tuple(server for server in machine.servers if server.reserve)
+    owners = machine_principals(machine._replace(servers=reserves), config)
+    create_machine_keys(new / "keys", owners, AllowList(config.keys))
     # Last, because aulario.toml marks it as complete.
     print_notes(copy_settings(config, directory.absolute(), machine, new))
     if len(list_machines(config)) == 1:

@@ -9,18 +9,20 @@ from es.atomic_files import create_directory, write_file
 from nodes.config.cluster import HOST, ClusterConfig, ConfigError, http_address
 from ops.commands.terminal.wrapping import echo
 from ops.config.certificate import Certificate, load_certificate
+from ops.config.directory import create_private_directory
 
 
 def config_with_certificate(config: ClusterConfig, directory: Path, path: Path, key_path: Path) -> ClusterConfig:
     """Copy a certificate and its key to `directory`, and return the configuration that serves HTTPS with them.
 
-    Raise ConfigError, before anything is written, unless the certificate is valid for every server's machine.
+    Raise ConfigError, before anything is written, unless the certificate is valid for every web interface.
     """
     certificate = load_certificate(path, key_path)
     servers = []
     for server in config.servers:
         host = http_address(server.requests)[0]
-        if host == HOST or (server.web_host is not None and certificate.is_valid_for(server.web_host)):
+        has_valid_name = server.web_host is not None and certificate.is_valid_for(server.web_host)
+        if host == HOST or has_valid_name or not server.has_web_interface:
             servers.append(server)  # a restored cluster keeps its names, and one on a single machine needs none
             continue
         name = _name_for_host(certificate, host)
@@ -35,6 +37,7 @@ def config_with_certificate(config: ClusterConfig, directory: Path, path: Path, 
         echo(f"warning: {path} expired on {certificate.expires.date()}; browsers will refuse it", err=True)
 
     copy, key_copy = directory / "tls/certificate.pem", directory / "tls/key.pem"
+    create_private_directory(directory)
     create_directory(directory / "tls", 0o700)
     write_file(copy, path.read_bytes(), 0o600)
     write_file(key_copy, key_path.read_bytes(), 0o600)

@@ -46,7 +46,8 @@ def join(path: Path, directory: Path, systemd: bool) -> None:
         contents = Path(temporary)
         bundle.unpack_bundle(path, contents)
         if not (contents / bundle.CLUSTER).exists():
-            raise OperationError(f"{path} has only public keys; pass it to `aulario accept-machine`", USAGE)
+            command = "add-reserve" if (contents / bundle.RESERVE_CLUSTER).exists() else "accept-machine"
+            raise OperationError(f"{path} has only public keys; pass it to `aulario {command}`", USAGE)
         config = load(config_path(contents / bundle.CLUSTER), {}, {}, root=directory, names=sample_faculty_names())
         machine = machine_of_directory(contents / bundle.CLUSTER, config)
         assert machine is not None, "every bundle names its machine"

@@ -31,25 +31,34 @@ def create_bundles(
     nats_urls: Sequence[str],
     nats_credentials: Path | None,
     https_files: tuple[Path, Path] | None,
+    *,
+    servers: int | None,
+    min_copies: int | None,
     **options: Any,
 ) -> None:
-    """Write a bundle for each machine into `output`. `options` are those of `prepare_cluster`."""
+    """Write a bundle for each machine into `output`. The keyword options are those of `prepare_cluster`."""
     for name in hosts:
         if (path := output / f"{name}{SUFFIX}").exists():
             raise OperationError(f"{path} already exists; use it, or delete the old bundles to start over", REFUSED)
-    if options["servers"] is None:
-        options["servers"] = max(SERVERS_MIN, len(hosts.keys() - {WITNESS}))
+    named_server_count = max(SERVERS_MIN, len(hosts.keys() - {WITNESS}))
 
     with TemporaryDirectory() as temporary:
         directory = Path(temporary)
-        config = prepare_cluster(directory, overrides={}, **options)
+        config = prepare_cluster(directory, servers=named_server_count, overrides={}, **options)
         if nats_urls:
             urls = validate_table({"urls": list(nats_urls)}, "engine.", ENGINE)["urls"]
             credentials = None
             if nats_credentials is not None:
                 credentials = shutil.copyfile(nats_credentials, directory / "nats.creds")
-            config = replace(config, engine=JetStreamConfig(urls, config.cluster_id, credentials=credentials))
-        config = config_with_hosts(config, hosts)
+            engine = JetStreamConfig(urls, config.cluster_id, credentials=credentials)
+            config = replace(config, engine=engine, min_copies=1)
+        config = config_with_hosts(config, hosts, adds_reserve=servers != SERVERS_MIN)
+        if servers not in (None, len(config.servers)):
+            raise click.UsageError(
+                f"these machines would run {len(config.servers)} servers, not {servers}; omit --servers"
+            )
+        if min_copies is not None:
+            config = replace(config, min_copies=min_copies)
         if https_files:
             config = config_with_certificate(config, directory, *https_files)
         write_file(config_path(directory), render_toml(config, directory, for_editing=True))

@@ -28,7 +28,7 @@ from ops.commands.web.tokens import parse_role, token
 from ops.config.cluster_options import ClusterOptions, load_configuration
 from ops.config.directory import config_in_force
 from ops.config.time_zone import is_zone_unknown, local_datetime
-from ops.config.web_address import local_web_interface, web_base_url, web_port
+from ops.config.web_address import local_web_interface, refuse_on_reserve_machine, web_base_url, web_port
 from ops.errors import USAGE, OperationError
 from ops.text.formatting import printable_text
 from ops.text.output_formats import JSON, TABLE
@@ -97,6 +97,7 @@ def web(
     ignore_hangup_without_terminal()
     directory = directory.absolute()
     config = load_configuration(directory, None)
+    refuse_on_reserve_machine(config)
     interface = local_web_interface(config, server)
     if config.security == CURVE and config.application == ROOMS:
         # A cluster that an early release created has no such key. Pages report a key that is still missing.

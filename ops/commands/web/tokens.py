@@ -12,6 +12,7 @@ from ops.commands.terminal.options import directory_option
 from ops.commands.terminal.output import output_option, print_rows
 from ops.config.cluster_options import ClusterOptions, load_configuration
 from ops.config.time_zone import local_datetime
+from ops.config.web_address import refuse_on_reserve_machine
 from ops.errors import USAGE, OperationError
 from ops.text.formatting import printable_text
 from ops.text.output_formats import JSON, TABLE
@@ -128,4 +129,5 @@ def _open_user_sessions(directory: Path) -> UserSessions:
     config = load_configuration(directory, None)
     if not any(server.data.exists() for server in config.servers):
         raise OperationError(f"{directory} has no server's data; manage tokens on a server's machine", USAGE)
+    refuse_on_reserve_machine(config)
     return UserSessions(config, directory, open_grant_log(config))

@@ -5,7 +5,7 @@ from contextlib import ExitStack, closing
 
 import pytest
 
-from es.log.lmdb_log import LmdbLog
+from es.log.lmdb_log import LmdbLog, has_log
 from nodes.config.cluster import http_address
 from nodes.process.exporter import HttpExporter, build_registry
 from nodes.replication.datadir import load_rebuild_challenge
@@ -47,7 +47,7 @@ def home(installed, tmp_path):
 def test_each_machine_has_only_its_own_secrets_and_all_public_keys(installed):
     a, b, witness = (secrets_in(installed / name) for name in ("a", "b", "witness"))
     assert a.keys() == {"server:a", "web:a", "operator:local", "auditor:local", "program:1/*"}
-    assert witness.keys() == {"witness", "faculty:1", "program:1/*"}
+    assert witness.keys() == {"server:reserve", "witness", "faculty:1", "program:1/*"}
     every_key = [*a.values(), *b.values(), *witness.values()]
     assert len(set(every_key)) == len(every_key)
     for name in ("a", "b", "witness"):
@@ -72,7 +72,7 @@ def test_each_machine_gets_the_units_of_its_own_processes(installed):
         return {path.stem.removeprefix("aulario-") for path in (installed / name / "systemd").iterdir()}
 
     assert units("b") == {"server-b", "web", "backup"}
-    assert units("witness") == {"witness", "faculties"}
+    assert units("witness") == {"server-reserve", "witness", "faculties"}
 
 
 def test_a_bundle_used_twice_gives_another_incarnation_and_no_register(home):
@@ -98,7 +98,7 @@ def test_init_on_a_joined_machine_creates_nothing_of_other_machines(home, name):
         (lambda data: data[:-1], "is damaged or incomplete"),
         (lambda data: data[:500] + bytes([data[500] ^ 1]) + data[501:], "is damaged or incomplete"),
         (lambda data: b"", "is not a bundle"),
-        (lambda data: data.replace(b"aulario-bundle 1", b"aulario-bundle 9"), "newer version"),
+        (lambda data: data.replace(b"aulario-bundle 4", b"aulario-bundle 9"), "newer version"),
     ],
 )
 def test_a_damaged_bundle_is_refused(home, damage, message):
@@ -148,6 +148,13 @@ def test_a_bundle_in_format_3_passes_on_the_secrets_of_openid_connect(tmp_path):
     assert load_next_start_config(tmp_path / "a").web.oidc.client_secret_file.read_text() == "sample\n"
 
 
+def test_a_bundle_in_format_4_installs_the_reserve(tmp_path):
+    run(tmp_path, "join", FORMAT_1.with_name("format-4.bundle"))
+    config = load_next_start_config(tmp_path / "cluster")
+    assert (config.reserve_name, config.min_copies) == ("reserve", 2)
+    assert has_log(config.server("reserve").data)
+
+
 @pytest.mark.parametrize(
     ("options", "message"),
     [
@@ -161,6 +168,7 @@ def test_a_bundle_in_format_3_passes_on_the_secrets_of_openid_connect(tmp_path):
         ([A, "--machine=b=10.0.0.300"], "expected a name and an IPv4 address"),
         ([A, B, WITNESS, "--nats", "nats://127.0.0.1:4222"], "has no witness"),
         ([A, B, "--nats", "127.0.0.1"], "engine.urls"),
+        ([A, B, "--servers", 3], "would run 2 servers, not 3"),
     ],
 )
 def test_unusable_addresses_are_refused(tmp_path, options, message):
@@ -224,7 +232,7 @@ def test_only_the_latest_keys_file_is_accepted(home):
         ("a", "a", "this is machine a"),
         ("witness", "a", "could not get the status of server a"),
         ("d", "a", "there is no machine 'd'"),
-        ("b", "witness", "run this command on a server"),
+        ("b", "witness", "run this command on another server's machine"),
     ],
 )
 def test_an_impossible_replacement_is_refused(home, name, directory, message):
@@ -236,6 +244,7 @@ def test_an_impossible_replacement_is_refused(home, name, directory, message):
     [
         ({"epoch": 0, "in_sync": [], "witness_generation": 0}, "has never started"),
         ({"epoch": 4, "in_sync": ["b"], "witness_generation": 1}, "run this command on machine b"),
+        ({"epoch": 4, "in_sync": ["a", "reserve"], "witness_generation": 1}, "run `aulario backup --final` on the"),
     ],
 )
 def test_the_witness_is_replaced_only_if_the_servers_can_answer(tmp_path, fields, message):
@@ -243,7 +252,7 @@ def test_the_witness_is_replaced_only_if_the_servers_can_answer(tmp_path, fields
     run(tmp_path, "join", "a.bundle")
     config = load_next_start_config(tmp_path / "cluster")
     with ExitStack() as stack:
-        for server in config.servers:
+        for server in map(config.server, "ab"):
             status = {"kind": "server", "cluster_id": config.cluster_id, "name": server.name, **fields}
             exporter = HttpExporter(*http_address(server.http), status=status.copy, registry=build_registry())
             stack.callback(exporter.close)

@@ -26,7 +26,7 @@ class Cluster:
     def __init__(self, directory, monkeypatch, hosts, faculties=1):
         config = single_host_config(directory, cluster_id="c", faculties=faculties, base_port=20_000)
         (directory / "aulario.toml").write_text(
-            render_toml(config_with_hosts(config, hosts) if hosts else config, directory)
+            render_toml(config_with_hosts(config, hosts, adds_reserve=False) if hosts else config, directory)
         )
         self.directory = directory
         self.config = config = load(directory / "aulario.toml", {}, {})
