@@ -24,7 +24,7 @@ def meetings(week):
 def test_student_adds_sections_from_the_search_and_removes_one(campus):
     week = campus.follow(campus.search("algebra").link("Add Algebra A"))
     carried = [field["value"] for field in week.find_all(".site-search [name=grupo]")]
-    assert carried == ["Algebra A"]
+    assert carried == ["Algebra A~spring~1"]
     week = campus.follow(campus.search("latin", *carried).link("Add Latin B"))
     assert week.text("h1") == "My timetable"
     assert week.texts(".entry b") == ["Algebra A", "Algebra A", "Latin B"]
@@ -39,8 +39,8 @@ def test_student_adds_sections_from_the_search_and_removes_one(campus):
 def test_cached_search_does_not_show_another_students_timetable(campus):
     for other in ("Latin B", "Botany A"):
         href = campus.search("algebra", other).link("Add Algebra A")["href"]
-        assert href == f"/horario/semana?grupo={other.replace(' ', '+')}&grupo=Algebra+A"
-    assert campus.search("algebra").link("Add Algebra A")["href"] == "/horario/semana?grupo=Algebra+A"
+        assert href == f"/horario/semana?grupo={other.replace(' ', '+')}&grupo=Algebra+A~spring~1"
+    assert campus.search("algebra").link("Add Algebra A")["href"] == "/horario/semana?grupo=Algebra+A~spring~1"
     assert campus.search("algebra", "Algebra A").texts("#classes li > a") == ["In my timetable"]
 
 

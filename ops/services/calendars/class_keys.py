@@ -15,6 +15,7 @@ from ops.services.calendars.published_bookings import shown_versions
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CONFIRMED
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.timetable import section_names
 
 _KEY: Final = re.compile(r"(?P<name_and_term>.+~.+)~(?P<ordinal>[1-9][0-9]{0,8})")
 
@@ -34,6 +35,9 @@ class PublishedClass(NamedTuple):
     title: str
     term: str
     chain: ClassChain
+
+    def is_selected_by(self, address: str) -> bool:
+        return address in self.keys or any(address in section_names(booking) for booking in self.chain.bookings)
 
 
 def classes_of_booking(history: RequestHistory, booking: Booking) -> list[PublishedClass]:

@@ -1,17 +1,17 @@
 """Find the classes that match a text, each with its next meetings."""
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from datetime import date, timedelta
 from functools import partial
 from typing import Final, NamedTuple
 
-from ops.services.calendars.class_bookings import make_up_numbers, open_announcements
+from ops.services.calendars.class_bookings import is_exam, make_up_numbers, open_announcements
 from ops.services.calendars.class_keys import PublishedClass, address_of_booking, classes_of_booking
 from ops.text.dates import date_in_words, meetings_in_words
 from ops.text.meeting_times import time_range_in_words
 from ops.text.room_ranges import abbreviate_room_ids
-from ops.web.views.links import SECTION, request_url, url_with_query
+from ops.web.views.links import PROGRAM, SECTION, request_url, url_with_query
 from ops.web.views.schedule_blocks import Audience
 from ops.web.views.schedule_context import ScheduleContext
 from ops.web.views.versioned_cache import VersionedCache
@@ -53,6 +53,10 @@ class FoundClass(NamedTuple):
     day: date | None = None
     has_phrase: bool = False
     classes: Sequence[PublishedClass] = ()
+
+    def is_in(self, timetable: Collection[str]) -> bool:
+        """Return whether a student's timetable has it, under a key or a bare name."""
+        return any(each.is_selected_by(address) for each in self.classes for address in timetable)
 
 
 def find_classes(
@@ -218,7 +222,8 @@ def _class_url(context: ScheduleContext, booking: Booking) -> str:
         return request_url(booking.number)
     if booking.owner:
         return ""
+    history = context.terms.history
+    is_for_course = booking.name == booking.program and is_exam(history, booking)
+    subject = {PROGRAM: booking.name} if is_for_course else {SECTION: address_of_booking(history, booking)}
     term = context.term_parameter if booking.term.name == context.term else ""
-    return url_with_query(
-        audience.week_path, {"periodo": term, SECTION: address_of_booking(context.terms.history, booking)}
-    )
+    return url_with_query(audience.week_path, {"periodo": term, **subject})
