@@ -22,7 +22,7 @@ KINDS: Final = {
     "names": ("FacultiesAdded", "FacultyRegistered", "ProgramRegistered", "ProgramAliased"),
     "access": (
         "GrantCreated", "LinkRedeemed", "GrantsRevoked", "KeyRevoked", "RolesAssigned", "PersonRemoved", "SubjectBound",
-        "BindingCleared", "AllBindingsCleared", "ErasureOrdered",
+        "BindingCleared", "AllBindingsCleared", "SessionsEnded", "ErasureOrdered",
     ),
     "cluster": (
         "EpochStarted", "InSyncChanged", "OutageExtended", "ClockAnomaly", "ReadConfirmed", "AlertRaised",

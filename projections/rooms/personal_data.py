@@ -140,6 +140,7 @@ FIELDS: Final[dict[type, dict[str, Content]]] = {
     directory.PersonRemoved: _fields("kept_grant_ids", account=ACCOUNT),
     directory.SubjectBound: _fields(account=ACCOUNT, subject_hash=DIGEST),
     directory.BindingCleared: _fields(account=ACCOUNT),
+    directory.SessionsEnded: _fields(account=ACCOUNT),
     directory.ErasureOrdered: _fields(account=ACCOUNT, names=NAME),
 }
 

@@ -39,6 +39,7 @@ from projections.rooms.directory.events import (
     ErasureOrdered,
     FormatLevelRaised,
     ImportStarted,
+    SessionsEnded,
     TimeZoneChosen,
 )
 from projections.rooms.domain import term_rules
@@ -238,6 +239,7 @@ DIRECTORY_CHANGES = (
     ErasureOrdered("ana@example.edu", ("Ana Muñoz",)),
     *CHANGES,
     *PEOPLE_CHANGES,
+    SessionsEnded("ana@example.edu"),
     ANSWERS._replace(columns="program,-"),
     ANSWERS._replace(list_name="", tables=((),)),
     ANSWERS._replace(list_name="evening", week_numbers="2026-08-03"),

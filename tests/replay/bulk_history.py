@@ -78,6 +78,7 @@ class BulkHistory:
             *map(events.GrantCreated, (*kept, *ended, *revoked)),
             events.GrantsRevoked(tuple(link.id for link in revoked), "test"),
             events.RolesAssigned(EVA, roles),
+            *map(events.SessionsEnded, ACCOUNTS),
             events.PersonRemoved(EVA, tuple(link.id for link in kept)),
             *(events.KeyRevoked(role, "key") for role in roles),
             events.ErasureOrdered(EVA, names("Name {}")),

@@ -1,6 +1,6 @@
 """Draw random changes of the directory, and random senders for any command. The primary may refuse either."""
 
-from projections.rooms.decisions.expected_values import roles_digest
+from projections.rooms.decisions.expected_values import roles_digest, sessions_digest
 from projections.rooms.directory import events
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.grants import FEED, LINK, PERSON, TOKEN, VISITOR_ROLE, Grant, grant_id_of
@@ -74,7 +74,7 @@ class RandomCommands:
 
 
 class DirectoryOperations(RandomCommands):
-    """Each method named in WEIGHTS returns a `ChangeDirectory`."""
+    """Each public method returns a `ChangeDirectory`."""
 
     def create_link(self):
         link = self._grant(LINK)
@@ -191,6 +191,11 @@ class DirectoryOperations(RandomCommands):
 
     def clear_all_bindings(self):
         return self._command(events.AllBindingsCleared())
+
+    def sign_out(self):
+        account = self._choice(ACCOUNTS)
+        generation = self._history.directory.person(account).session_generation
+        return self._command(events.SessionsEnded(account))._replace(expected=sessions_digest(generation))
 
     def order_erasure(self):
         """No message can carry `is_done`. It stands for the order in a rewritten log."""

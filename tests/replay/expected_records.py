@@ -88,6 +88,9 @@ class ExpectedDirectory:
             case events.AllBindingsCleared():
                 for account in [person.account for person in self.people.values() if person.subject_hash]:
                     self._change_person(account, 1, subject_hash="")
+            case events.SessionsEnded(account):
+                earlier_count = self.people[account].sign_out_count if account in self.people else 0
+                self._change_person(account, 1, sign_out_count=earlier_count + 1)
             case _:
                 raise AssertionError(f"the model lacks {record}; add it")
 

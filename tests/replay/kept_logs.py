@@ -60,6 +60,7 @@ from tests.replay.question_history import add_question_history
 from tests.replay.renames_history import add_renames_history
 from tests.replay.reversed_release_history import add_reversed_releases
 from tests.replay.second_level_history import add_requests_history, add_second_level_history
+from tests.replay.sign_out_history import add_sign_out_history
 from tests.replay.sixth_level_history import add_sixth_level_history
 from tests.replay.table_history import add_table_history
 from tests.replay.third_level_history import add_people_history, add_third_level_history
@@ -167,6 +168,7 @@ def full_history() -> Driver:
     add_reversed_releases(driver)
     add_renames_history(driver)
     add_closure_link_history(driver)
+    add_sign_out_history(driver)
     driver.do(Reserve("held last", 1, "F1", 1, "P1", "2031-1", 1, 0, False))
     for event in OTHER_KERNEL_EVENTS:
         driver.commit(kernel.APPLICATION, kernel.encode_event(event))

@@ -17,6 +17,7 @@ from tests.replay.coverage import CONSTANTS, REQUIRED, constant_fields, dicts_in
 from tests.replay.dict_orders import ORDERED, UNORDERED, key_orders
 from tests.replay.generated_history import GeneratedHistory
 from tests.replay.history_checks import check_every_operation, check_long_history
+from tests.replay.people_history import PeopleHistory
 from tests.replay.release_history import ReleaseHistory
 
 SEEDS = (0, 1, 2, 3, 4)
@@ -27,6 +28,8 @@ CLOSURE_SEEDS = (0, 1)
 CLOSURE_STEPS = 24
 RELEASE_SEEDS = (0, 1, 2)
 RELEASE_STEPS = 34
+PEOPLE_SEEDS = (0, 1)
+PEOPLE_STEPS = 20
 
 
 @pytest.fixture(scope="module")
@@ -34,6 +37,7 @@ def coverages(check_once):
     short = [check_once(check_every_operation, GeneratedHistory, seed, OPERATIONS) for seed in SEEDS]
     short += [check_once(check_every_operation, ClosureHistory, seed, CLOSURE_STEPS) for seed in CLOSURE_SEEDS]
     short += [check_once(check_long_history, ReleaseHistory, seed, RELEASE_STEPS, 1) for seed in RELEASE_SEEDS]
+    short += [check_once(check_long_history, PeopleHistory, seed, PEOPLE_STEPS, 1) for seed in PEOPLE_SEEDS]
     return short + [check_once(check_long_history, GeneratedHistory, seed, LONG_OPERATIONS) for seed in LONG_SEEDS]
 
 
@@ -55,6 +59,11 @@ def test_a17_all_copies_agree_after_every_change_of_overlapping_closures(seed, c
 @pytest.mark.seeds(*RELEASE_SEEDS)
 def test_a17_snapshots_agree_after_every_release_and_its_undo(seed, check_once):
     check_once(check_long_history, ReleaseHistory, seed, RELEASE_STEPS, 1)
+
+
+@pytest.mark.seeds(*PEOPLE_SEEDS)
+def test_a17_snapshots_agree_after_every_sign_out(seed, check_once):
+    check_once(check_long_history, PeopleHistory, seed, PEOPLE_STEPS, 1)
 
 
 @pytest.mark.summary

@@ -25,6 +25,7 @@ from tests.replay.kept_logs import LOGS_DIR, open_stored_log, projections
 from tests.replay.left_out_history import LEFT_OUT
 from tests.replay.named_answers_history import NAMED_ANSWERS
 from tests.replay.renames_history import RENAMING_TERMS
+from tests.replay.sign_out_history import SIGNED_OUT
 from tests.replay.sixth_level_history import FILE_IMPORT
 from tests.replay.table_history import ROOM_ANSWERS, SECTION_ANSWERS, UNUSED_ANSWERS
 from tests.replay.third_level_history import IMPORTED, OPERATOR, requirements_with_meanings
@@ -79,6 +80,12 @@ def test_stored_snapshots_of_level_4_have_the_zones_orders_answers_and_assignmen
     assert [grant.name for grant in directory.grants.values() if grant.principals == ("visitor",)] == ["door sign"]
     [booking] = history.bookings_of_instructor("successor@example.edu")
     assert ("practice@example.edu", (960, 984), 0b111) in booking.requirements.assignments
+
+
+def test_stored_snapshots_have_the_sign_outs() -> None:
+    directory = restored_history("rooms-sign-outs").directory
+    person = directory.person(SIGNED_OUT)
+    assert (person.sign_out_count, person.access_generation) == (2, directory.first_session_generation)
 
 
 def test_stored_snapshots_of_level_5_have_the_tables_of_lists() -> None:

@@ -114,6 +114,7 @@ class MarkedCluster:
         for change in (
             events.SubjectBound("mkbound1@example.edu", "ab" * 32),
             events.BindingCleared("mkbound1@example.edu"),
+            events.SessionsEnded("mkbound1@example.edu"),
             events.ImportAnswersSaved("cd" * 16, (1,), "", (("Type", "mkvalue1", "skip"),)),
             events.RowsLeftOut(config.current_term, 1, "mkleftlist1", (left_out_row,)),
             events.MailPositionSaved(config.cluster_id, "a", 1_000, 1, 2, *recipients),

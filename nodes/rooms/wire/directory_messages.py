@@ -292,6 +292,7 @@ _CHANGES: Final = (
     declare_message(events.SubjectBound, "vincular", _ACCOUNT, Field("sujeto", "subject_hash", _HASH)),
     declare_message(events.BindingCleared, "desvincular", _ACCOUNT),
     declare_message(events.AllBindingsCleared, "desvincular_todos"),
+    declare_message(events.SessionsEnded, "salir", _ACCOUNT),
     declare_message(
         events.ErasureOrdered,
         "borrar",

@@ -257,6 +257,7 @@ class DirectoryLoad(RoomsLoad):
         changes: list[events.DirectoryChange] = [
             events.RolesAssigned(ACCOUNT, (self.random.choice((role, REQUESTER_ROLE)),)),
             events.SubjectBound(ACCOUNT, _hash_secret(f"subject {name}")),
+            events.SessionsEnded(ACCOUNT),
             *self.random.sample(clearings, 2),
             events.PersonRemoved(ACCOUNT),
         ]

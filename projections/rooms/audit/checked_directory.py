@@ -56,6 +56,7 @@ _LEVELS: Final = {
     ("TimeZoneChosen", 1): 4,
     ("ErasureOrdered", 1): 4,
     ("RowsLeftOut", 1): 7,
+    ("SessionsEnded", 1): 7,
 }
 """The format level of each event type and version that needs one."""
 

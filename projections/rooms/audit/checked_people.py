@@ -35,6 +35,9 @@ class CheckedPeople:
                 self._bound.discard(record.account)
             case directory.AllBindingsCleared():
                 self._bound.clear()
+            case directory.SessionsEnded():
+                if record.account in self._blocked:
+                    self._report_violation("person", f"{record.account} signs out, but was removed")
             case directory.ErasureOrdered():
                 if record.account not in self._blocked:
                     self._report_violation("person", f"{record.account} is to be erased, but was not removed")

@@ -119,6 +119,9 @@ def _build_change_event(
             return change if directory.person(change.account).subject_hash else None
         case events.AllBindingsCleared():
             return change if any(person.subject_hash for person in directory.people.values()) else None
+        case events.SessionsEnded():
+            # A blocked person has no sessions. The command's `expected` keeps a retry from ending later ones.
+            return None if _find_or_admit_person(directory, change.account).is_blocked else change
         case events.ErasureOrdered():
             raise AssertionError("an order has its own decision")
 

@@ -12,7 +12,7 @@ from es.machine import Accepted, Decision
 from projections.rooms.commands import VALUES_CHANGED, SetTermDates, SetTermRules
 from projections.rooms.decisions.attributed_commands import refuse_command
 from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import RolesAssigned, TimeZoneChosen
+from projections.rooms.directory.events import RolesAssigned, SessionsEnded, TimeZoneChosen
 from projections.rooms.directory.people import Person
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.term_rules import TermRules
@@ -40,6 +40,10 @@ def roles_digest(person: Person) -> str:
     return _digest([person.roles, person.is_blocked])
 
 
+def sessions_digest(session_generation: int) -> str:
+    return _digest(session_generation)
+
+
 def zone_digest(zone: str | None) -> str:
     return _digest(zone)
 
@@ -64,6 +68,8 @@ def _current_digest(state: WriteModel, command: SetTermDates | SetTermRules | Ch
             return rules_digest(term.rules if term else None, command)
         case ChangeDirectory(change=RolesAssigned() as change):
             return roles_digest(directory.person(change.account))
+        case ChangeDirectory(change=SessionsEnded() as change):
+            return sessions_digest(directory.person(change.account).session_generation)
         case ChangeDirectory(change=TimeZoneChosen()):
             return zone_digest(directory.time_zone)
     return None

@@ -218,6 +218,13 @@ class AllBindingsCleared(NamedTuple):
     """Every account may be bound to another subject, as a new identity provider requires."""
 
 
+@event_type(levels=(SEVENTH_LEVEL,))
+class SessionsEnded(NamedTuple):
+    """A person signed out, which ended all their OpenID Connect sessions. Their links and tokens stay valid."""
+
+    account: str
+
+
 @event_type(levels=(SETTINGS_LEVEL,))
 class ErasureOrdered(NamedTuple):
     """An operator ordered the erasure of a removed person. `RolesAssigned` or another order for the account cancels it.
@@ -257,6 +264,7 @@ DirectoryChange = (
     | SubjectBound
     | BindingCleared
     | AllBindingsCleared
+    | SessionsEnded
     | ErasureOrdered
 )
 DirectoryEvent = DirectoryActivated | DirectoryChange | ProgramAliased

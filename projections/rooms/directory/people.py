@@ -14,7 +14,8 @@ class Person(NamedTuple):
 
     - `roles`: principals, such as `faculty:3`, sorted. They depend on no key, and a blocked person has none
     - `subject_hash`: the SHA-256 of the issuer and subject that the account is bound to, or ""
-    - `session_generation`: increases when the person is removed or unbound, which ends all earlier sessions
+    - `session_generation`: increases when the person signs out, or is removed or unbound. Earlier sessions then end
+    - `sign_out_count`: how many of these increases were sign-outs
     """
 
     account: str
@@ -22,6 +23,12 @@ class Person(NamedTuple):
     is_blocked: bool = False
     subject_hash: str = ""
     session_generation: int = 0
+    sign_out_count: int = 0
+
+    @property
+    def access_generation(self) -> int:
+        """A number that increases when the person is removed or unbound, but not when they sign out."""
+        return self.session_generation - self.sign_out_count
 
     @property
     def is_operator(self) -> bool:
@@ -30,6 +37,10 @@ class Person(NamedTuple):
     @property
     def is_staff(self) -> bool:
         return any(role != "requester" for role in self.roles)
+
+    def to_plain(self) -> tuple[object, ...]:
+        """Omit an unused `sign_out_count`, so that the digest of a stored log does not change."""
+        return tuple(self) if self.sign_out_count else self[:-1]
 
 
 def ends_with_removal(grant: Grant, account: str) -> bool:

@@ -52,7 +52,7 @@ class Directory:
         self.mail_lease_end_us = 0
         """The log time from which another web interface may take over the mail."""
         self.people: dict[str, Person] = {}
-        """Everyone who ever had a role, a block or a binding, by account."""
+        """Everyone who ever had a role, a block, a binding or a logged sign-out, by account."""
         self.pending_erasures: dict[str, tuple[int, tuple[str, ...]]] = {}
         """The event number and names of each order that is neither done nor cancelled, by account."""
         self.first_session_generation = 0
@@ -142,6 +142,9 @@ class Directory:
             case events.AllBindingsCleared():
                 for account in self.people:
                     self._clear_binding(account)
+            case events.SessionsEnded():
+                sign_out_count = self.person(record.account).sign_out_count + 1
+                self._update_person(record.account, sign_out_count=sign_out_count, ends_sessions=True)
             case events.ErasureOrdered(is_done=True):
                 self.pending_erasures.pop(record.account, None)
                 self.first_session_generation += seq  # more than any person's generation can have risen
@@ -226,7 +229,7 @@ class Directory:
     def _later_fields(self) -> tuple[Any, ...]:
         """Omit unused fields at the end, so that the digest of a stored log does not change."""
         mail = tuple(self.mail_position or ()), self.mail_lease_end_us
-        people = tuple(map(tuple, self.people.values()))
+        people = tuple(map(Person.to_plain, self.people.values()))
         answers = tuple(map(stored_fields, self.import_answers))
         zones = self.time_zone, tuple(self.earlier_time_zones)
         if self.pending_erasures or self.first_session_generation:

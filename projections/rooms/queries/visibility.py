@@ -98,7 +98,7 @@ UNRESTRICTED: Final = Reader(is_staff=True, reads_everything=True)
 
 def _last_removal(history: RequestHistory, account: str) -> int:
     """Return the latest event that removed an account, or 0."""
-    generation = history.directory.person(account).session_generation
+    generation = history.directory.person(account).access_generation
     return generation and _find_last_removal(history, account, generation)
 
 

@@ -6,6 +6,7 @@ import pytest
 
 from ops.backups.people import later_changes_of_people
 from projections.rooms.audit.checker import check_rooms
+from projections.rooms.decisions.expected_values import sessions_digest
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import (
     AllBindingsCleared,
@@ -16,6 +17,7 @@ from projections.rooms.directory.events import (
     ImportStarted,
     PersonRemoved,
     RolesAssigned,
+    SessionsEnded,
 )
 from projections.rooms.directory.grants import FEED, TOKEN
 from projections.rooms.domain.accounts import account_of
@@ -73,6 +75,7 @@ def test_the_console_and_commands_are_never_blocked(office, via):
         (RolesAssigned(ANA, (OPERATOR,)), "FORBIDDEN"),
         (PersonRemoved(EVA), "FORBIDDEN"),
         (AllBindingsCleared(), "FORBIDDEN"),
+        (SessionsEnded(EVA), "FORBIDDEN"),
         (GrantsRevoked((SIGNS.id,), "revoked"), "FORBIDDEN"),
         (GrantCreated(grant("own", "faculty:1", kind=TOKEN, creator=ANA)), "ACCEPTED"),
         (GrantCreated(grant("wider", OPERATOR, kind=TOKEN, creator=ANA)), "FORBIDDEN"),
@@ -118,6 +121,21 @@ def test_another_subject_is_refused_until_the_binding_is_cleared(office, clearin
     assert office.directory.person(ANA).session_generation > generation
 
 
+def test_a_repeated_sign_out_does_not_end_later_sessions(office):
+    def sign_out(generation):
+        office.do(ChangeDirectory("out", SessionsEnded(ANA), "web:a", expected=sessions_digest(generation)))
+        return office.directory.person(ANA).session_generation
+
+    assert [sign_out(0), sign_out(0), sign_out(1)] == [1, 1, 2]
+    assert office.directory.person(ANA).access_generation == 0
+
+
+def test_a_sign_out_needs_level_7(office):
+    assert office.change(SessionsEnded(ANA)) == "ACCEPTED"
+    assert {violation.rule for violation in check_rooms(with_format_level(office.batches, 6))} == {"activation"}
+    assert Office(format_level=6).change(SessionsEnded(ANA)) == "NOT_ACTIVATED"
+
+
 @pytest.fixture
 def campus():
     campus = RuledCampus()
@@ -154,6 +172,7 @@ def test_a_person_keeps_their_bookings_and_changes_however_they_sign_in(campus):
         (PersonRemoved(ANA), COORDINATOR, Attribution(ANA.title(), PROXY), "person"),
         (PersonRemoved(ANA), GrantCreated(grant(ANA, "faculty:1")), None, "person"),
         (BOUND, REBOUND, None, "person"),
+        (PersonRemoved(ANA), SessionsEnded(ANA), None, "person"),
         (PersonRemoved(EVA), ImportStarted("import", TERM, (1,)), holder_of(SIGNS), "grant"),
     ],
 )

@@ -9,6 +9,7 @@ from projections.rooms.directory.events import (
     GrantCreated,
     PersonRemoved,
     RolesAssigned,
+    SessionsEnded,
     SubjectBound,
 )
 from projections.rooms.directory.grants import FEED, PERSON
@@ -56,6 +57,7 @@ def campus_with_ana():
     for account in (ANA, JUANA):
         assert campus.change(RolesAssigned(account, ("requester",))) == "ACCEPTED"
         assert campus.change(SubjectBound(account, hash_of(f"subject {account}"))) == "ACCEPTED"
+        assert campus.change(SessionsEnded(account)) == "ACCEPTED"
     feed = grant("feed", kind=FEED, subject=PERSON, creator=ANA)._replace(name=ANA)
     assert campus.change(GrantCreated(feed)) == "ACCEPTED"
     campus.ask("by ana", on(NEXT_WEEK, details=(("note", NOTE),)), by=AS_ANA)
