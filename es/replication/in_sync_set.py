@@ -1,4 +1,4 @@
-"""The in-sync set that a server requests when it claims an epoch or changes members (R3 to R5, R12, R20)."""
+"""The in-sync set that a server requests when it claims an epoch or changes members (R3 to R5, R12, R20, R22)."""
 
 from collections.abc import Collection
 
@@ -7,6 +7,7 @@ from es.replication.clock_reading import LONG_AGO_US
 from es.replication.data_node import DataNode
 from es.replication.messages import Member, Register, sorted_members
 from es.replication.progress import ProgressTracker
+from es.replication.reserve import RESERVE_COPIES_MIN
 
 
 def members_to_claim(register: Register, claimant: Member, min_copies: int) -> set[Member]:
@@ -68,6 +69,8 @@ class InSyncChanges:
             return
         if not has_opened and self.shortage_since_us is None:  # in a shortage, the first commit needs a new member
             return
+        if member.node == node.reserve and not self._needs_reserve(now_us):
+            return
         durable_seq = tracker.peers[member].durable_seq
         batches_behind = sum(1 for in_flight in tracker.flights if in_flight.batch.last_seq > durable_seq)
         # Commits wait for a joining backup, so one that is far behind would block every client.
@@ -92,7 +95,10 @@ class InSyncChanges:
         return members
 
     def _choose_members(self, late_members: set[Member]) -> set[Member] | None:
-        """Remove late backups (R3), or add one that has caught up (R4). Return None if no new epoch is needed."""
+        """Remove late backups (R3) or a spare reserve (R22), or add a backup that has caught up (R4).
+
+        Return None if no new epoch is needed.
+        """
         node = self._node
         assert node.register is not None
         in_sync = set(node.register.in_sync)
@@ -102,7 +108,11 @@ class InSyncChanges:
             return remaining_members
         if self.pending and self._is_caught_up(self.pending) and node.is_durable(self._proposal_write_serial):
             # The new member may replace late ones that `min_copies` has kept so far.
-            return remove_members(add_member(in_sync, self.pending), late_members, node.min_copies)
+            grown_members = remove_members(add_member(in_sync, self.pending), late_members, node.min_copies)
+            return self._without_spare_reserve(grown_members, late_members)
+        needed_members = self._without_spare_reserve(in_sync, late_members)
+        if needed_members != in_sync:
+            return needed_members
         return in_sync if late_members and self._tracker.has_excluded_backup else None
 
     def _is_caught_up(self, member: Member) -> bool:
@@ -111,6 +121,55 @@ class InSyncChanges:
         # committed events, and in a shortage the others cannot commit before it has joined.
         applied_target_seq = self._join_target_seq if self.shortage_since_us is None else self._node.commit_seq
         return peer.durable_seq >= self._join_target_seq and peer.applied_seq >= applied_target_seq
+
+    # -- the reserve (R22)
+
+    @property
+    def is_reserve_joining(self) -> bool:
+        return self.pending is not None and self.pending.node == self._node.reserve
+
+    @property
+    def _wanted_copies(self) -> int:
+        return max(self._node.min_copies, RESERVE_COPIES_MIN)
+
+    def _needs_reserve(self, now_us: int) -> bool:
+        """Return whether too few in-sync members remain without the late ones.
+
+        A shortage is not enough: a new primary has one until its backup first acknowledges, however healthy it is.
+        """
+        assert self._node.register is not None
+        in_sync = set(self._node.register.in_sync)
+        return len(in_sync - self._tracker.find_late_members(in_sync, now_us)) < self._wanted_copies
+
+    def can_spare_reserve(self, now_us: int) -> bool:
+        """Return whether the in-sync members other than the reserve supply enough copies."""
+        assert self._node.register is not None
+        in_sync = set(self._node.register.in_sync)
+        return self._suffice_without_reserve(in_sync - self._tracker.find_late_members(in_sync, now_us))
+
+    def _suffice_without_reserve(self, members: set[Member]) -> bool:
+        # A new epoch restarts the timeouts, so a member that is not late yet may be dead.
+        working_members = members & {self._node.me, *self._tracker.acknowledging_members()}
+        return sum(member.node != self._node.reserve for member in working_members) >= self._wanted_copies
+
+    def _without_spare_reserve(self, members: set[Member], late_members: set[Member]) -> set[Member]:
+        """Return `members` without the reserve if the others suffice. A reserve that is primary hands over instead."""
+        node = self._node
+        if node.reserve is None or node.is_reserve or not self._suffice_without_reserve(members - late_members):
+            return members
+        return {member for member in members if member.node != node.reserve}
+
+    def is_awaiting_reserve(self, now_us: int) -> bool:
+        """Return whether a shortage is so recent that the reserve may still end it, so that requests should wait."""
+        node = self._node
+        since_us = self.shortage_since_us  # read once, because the status thread calls this too
+        assert node.register is not None
+        # With a smaller in-sync set, a waiting request would commit with too few copies.
+        if node.reserve is None or since_us is None or len(node.register.in_sync) < node.min_copies:
+            return False
+        return now_us - since_us < node.timing.grace_us
+
+    # -- minimum copies (R20)
 
     def lacks_copies(self, required: set[Member], now_us: int) -> bool:
         """Return whether fewer than `min_copies` in-sync members respond, including the primary (R20)."""

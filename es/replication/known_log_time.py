@@ -13,6 +13,7 @@ class KnownLogTime:
     def __init__(self) -> None:
         self._beacon_offset_us: int | None = None
         self._switchover_offset_us: int | None = None
+        self._cold_start_offset_us: int | None = None
 
     def record_beacon(self, ts_us: int, now_us: int) -> None:
         """Record the log time in a beacon that this server has just sent or received."""
@@ -23,10 +24,15 @@ class KnownLogTime:
         # A step forward cannot be undone quickly, so it goes only as far as both servers' clocks agree.
         self._switchover_offset_us = min(primary_wall_us, now.wall_us) - now.boot_us
 
+    def record_witness_clock(self, witness_wall_us: int, now: ClockReading) -> None:
+        """Record the witness's wall clock, so that one clock that is ahead cannot move log time at a cold start."""
+        self._cold_start_offset_us = min(witness_wall_us, now.wall_us) - now.boot_us
+
     def forget_switchover(self) -> None:
         self._switchover_offset_us = None
 
     def estimate_us(self, now_us: int) -> int | None:
-        """Return log time at `now_us`, or None if this process has not seen a primary yet."""
+        """Return log time at `now_us`, or None if this process knows no clock but its own."""
         offsets = [offset for offset in (self._beacon_offset_us, self._switchover_offset_us) if offset is not None]
-        return now_us + max(offsets) if offsets else None
+        offset_us = max(offsets, default=self._cold_start_offset_us)
+        return None if offset_us is None else now_us + offset_us

@@ -283,6 +283,13 @@ class Registered(NamedTuple):
     said_us: int
 
 
+class WitnessClock(NamedTuple):
+    """Witness → primary: the witness's wall clock, sent just before the register that starts an epoch (R13)."""
+
+    cluster_id: str
+    wall_us: int
+
+
 class Challenge(NamedTuple):
     """Witness → server: the reply of a witness without a register to a heartbeat of epoch 0 (R18)."""
 
@@ -341,6 +348,7 @@ Message: TypeAlias = (
     | Leaving
     | WallClock
     | Registered
+    | WitnessClock
     | Challenge
     | Unregistered
     | RebuildChallenge
@@ -479,6 +487,7 @@ _SCHEMA: dict[str, tuple[type[Any], tuple[_Check, ...]]] = {
     "leaving": (Leaving, (_parse_name, _parse_number, _parse_member)),
     "wall-clock": (WallClock, (_parse_name, _parse_number, _parse_member, _parse_number)),
     "registered": (Registered, (_parse_register, _parse_number)),
+    "witness-clock": (WitnessClock, (_parse_name, _parse_number)),
     "challenge": (Challenge, (_parse_name, _parse_name)),
     "unregistered": (Unregistered, (_parse_name, _parse_member, _parse_name, _parse_number, _parse_number)),
     "rebuild-challenge": (RebuildChallenge, (_parse_name, _parse_number, _parse_name)),

@@ -26,7 +26,7 @@ from es.machine import Refused
 from es.replication import events
 from es.replication.application_runner import ApplicationRunner
 from es.replication.beacons import BeaconSender
-from es.replication.clock_reading import ClockReading
+from es.replication.clock_reading import LONG_AGO_US, ClockReading
 from es.replication.commit_point import commit_point
 from es.replication.data_node import DataNode
 from es.replication.effects import BUSY, ClientAnswer, PublishFrame, Refusal, SendAnswers
@@ -106,8 +106,13 @@ class PrimaryRole:
 
     @property
     def lacks_copies(self) -> bool:
-        """Whether requests are refused because of `min_copies` (R20)."""
+        """Whether fewer than `min_copies` in-sync members respond (R20)."""
         return self.in_sync_changes.shortage_since_us is not None
+
+    @property
+    def refuses_requests(self) -> bool:
+        """Whether requests are refused because of `min_copies` (R20), instead of waiting for the reserve (R22)."""
+        return self.lacks_copies and not self.in_sync_changes.is_awaiting_reserve(self._last_tick_us)
 
     @property
     def peers(self) -> dict[Member, PeerProgress]:
@@ -127,7 +132,7 @@ class PrimaryRole:
         Return None if the reply will follow in a `SendAnswers` effect. Any other result is a rejection that had no
         effect and can be sent immediately.
         """
-        if self.lacks_copies:
+        if self.refuses_requests:
             return Refusal("NOT_ACTIVE")
         if self._unanswered_count >= WAITERS_MAX:
             return BUSY
@@ -150,7 +155,7 @@ class PrimaryRole:
 
     def read_position(self, waiter: Any, now: ClockReading) -> Refusal | None:
         """Queue a read whose answer refers to the commit point (R7). Return like `submit`."""
-        if self.lacks_copies:
+        if self.refuses_requests:
             return Refusal("NOT_ACTIVE")
         if self._unanswered_count >= WAITERS_MAX:
             return BUSY
@@ -243,6 +248,7 @@ class PrimaryRole:
     def on_persisted(self, now: ClockReading) -> None:
         """Handle a completed disk write: commit the batches that are now replicated, and start writing the next one."""
         self._advance_commit_point(now)
+        self._hasten_reserve_join(now.boot_us)
 
     # -- committing (R1)
 
@@ -353,8 +359,13 @@ class PrimaryRole:
         self.peers[member].heard_us = now.boot_us
         if self.lacks_copies:
             self._update_shortage(now)
-        self.in_sync_changes.start_join_if_ready(member, self.opened, now.boot_us)
+        changes = self.in_sync_changes
+        was_reserve_joining = changes.is_reserve_joining
+        changes.start_join_if_ready(member, self.opened, now.boot_us)
+        if changes.is_reserve_joining and not was_reserve_joining:
+            self._emit_beacon(now)  # only the reply to a beacon reports which events the reserve has applied
         self._advance_commit_point(now)
+        self._hasten_reserve_join(now.boot_us)
 
     def on_fetch(self, fetch: Fetch) -> None:
         """Reply with the requested batches, or with an earlier position at which the logs may match (R8).
@@ -417,6 +428,8 @@ class PrimaryRole:
         assert register is not None
         is_caught_up = (ack.durable_seq, ack.hash, ack.applied_seq) == (head.seq, head.hash, head.seq)
         is_recent = self._handover_stamp is not None and ack.sent_us >= self._handover_stamp
+        if ack.member.node == self.node.reserve and len(register.in_sync) > 2:
+            return  # the reserve would have to hand over again, and another backup is in sync (R22)
         if is_caught_up and is_recent and self._is_drained and ack.member in register.in_sync:
             self.heir = ack.member.node
 
@@ -425,22 +438,32 @@ class PrimaryRole:
 
         Commits keep waiting for that backup until the witness confirms its removal.
         """
-        self.in_sync_changes.on_departed(member, self._beacons.stamp)
+        self._on_departed(member)
         self._request_in_sync_change(now_us)
 
     def on_peer_gone(self, peer: str) -> None:
         """Treat the exit of server `peer` like its notice of a shutdown (R12). The next `tick` asks the witness."""
         for member in self.required_members:
             if member.node == peer:
-                self.in_sync_changes.on_departed(member, self._beacons.stamp)
+                self._on_departed(member)
 
-    # -- the in-sync set (R3, R4, R20)
+    def _on_departed(self, member: Member) -> None:
+        self.in_sync_changes.on_departed(member, self._beacons.stamp)
+        if self.node.reserve is not None:
+            self._beacons.due_us = LONG_AGO_US  # the reserve's reply to the next beacon starts its join (R22)
+
+    # -- the in-sync set (R3, R4, R20, R22)
 
     def _request_in_sync_change(self, now_us: int) -> None:
         """Ask the witness to remove late backups from the in-sync set (R3), or add one that has caught up (R4)."""
         members = self.in_sync_changes.take_due_swap(self.required_members, now_us)
         if members is not None:
             self.node.request_register_swap(self.node.me, sorted_members(*members, self.node.me))
+
+    def _hasten_reserve_join(self, now_us: int) -> None:
+        """Add the reserve without waiting for the next tick, because clients are waiting for its copy (R22)."""
+        if self.in_sync_changes.is_reserve_joining:
+            self._request_in_sync_change(now_us)
 
     def _update_shortage(self, now: ClockReading) -> None:
         """Start or stop refusing requests, depending on whether `min_copies` in-sync members respond (R20)."""

@@ -147,6 +147,10 @@ class ProgressTracker:
         """Return each member's acknowledged sequence number, omitting members whose disk was replaced."""
         return {member: peer.durable_seq for member, peer in self.peers.items() if member not in self._replaced}
 
+    def acknowledging_members(self) -> set[Member]:
+        """Return the backups that have acknowledged a part of the primary's log in this epoch."""
+        return {member for member, seq in self.acked_seqs().items() if seq > 0}
+
     def acknowledged_stamps(self, members: set[Member]) -> list[int]:
         """Return the stamp of the last beacon that each backup in `members` has acknowledged, or 0 for none."""
         peers = self.peers  # read once, because the status thread calls this too

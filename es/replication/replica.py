@@ -43,10 +43,11 @@ from es.replication.messages import (
     RolledBack,
     Unregistered,
     WallClock,
+    WitnessClock,
     sorted_members,
 )
 from es.replication.primary import PrimaryRole
-from es.replication.reserve import RESTING_LAG_MAX_US, ReserveState
+from es.replication.reserve import RESTING_LAG_MAX_US, HandoverPacer, ReserveState
 from es.replication.role_transitions import TRANSITIONS, Role
 from es.replication.timing import Timing
 from es.replication.witness_pacing import HeartbeatPacer, prevote_interval_us
@@ -111,7 +112,10 @@ class Replica:
         self._promotion_cause = "start"
         self._primary_silence_us = 0
         self._promotion_started_us = now.boot_us
+        self._failed_primary: str | None = None
         self._is_exiting = False
+        self._is_operator_switchover = False
+        self._reserve_handovers = HandoverPacer(timing)
         self._leave_deadline_us: int | None = None
         self._handover_deadline_us = 0
         self._leave_announced_epoch: int | None = None
@@ -128,7 +132,7 @@ class Replica:
     def lacks_copies(self) -> bool:
         """Whether this is a primary that refuses requests because of `min_copies` (R20)."""
         primary_role = self.leading  # read once, because the status thread calls this too
-        return primary_role is not None and primary_role.lacks_copies
+        return primary_role is not None and primary_role.refuses_requests
 
     @property
     def last_promotion_attempt(self) -> PromotionAttempt:
@@ -337,12 +341,11 @@ class Replica:
         """
         node, register, backup_role = self.node, self.node.register, self.following
         self._is_exiting, self._leave_announced_epoch = ends, None
-        if register is None or node.me not in register.in_sync or len(register.in_sync) == 1:
+        if register is None or node.me not in register.in_sync or not self._has_possible_successor:
             return []  # commits do not wait for this node, or no other node could take over
         if self.leading is not None:
-            self._handover_deadline_us = now.boot_us + node.timing.handover_us
-            self._leave_deadline_us = self._handover_deadline_us + node.timing.grace_us
-            self.leading.start_handover(now)
+            self._is_operator_switchover = not ends
+            self._start_handover(self.leading, now)
         elif backup_role is not None and backup_role.primary is not None and ends:
             self._leave_deadline_us = now.boot_us + node.timing.grace_us
             self._send_leave_notice(backup_role.primary)
@@ -386,6 +389,7 @@ class Replica:
             elif self.leading is not None:
                 self.leading.tick(now)
                 self._start_serving_if_ready()
+                self._hand_over_if_spare(self.leading, now)
                 self._continue_handover(now)
             elif self.following is not None:
                 self.following.tick(now_us)
@@ -421,6 +425,8 @@ class Replica:
             case WallClock(_, epoch):
                 if self._backup_role_for(epoch, sender):
                     self.node.known_log_time.record_switchover(message.wall_us, now)
+            case WitnessClock():
+                self.node.known_log_time.record_witness_clock(message.wall_us, now)
             case Granted():
                 self._on_prevote_granted(message, now)
             case Challenge():
@@ -547,16 +553,42 @@ class Replica:
 
     # -- handover and shutdown
 
+    @property
+    def _has_possible_successor(self) -> bool:
+        """Whether another member is in sync. The reserve counts only if this process is about to exit (R22)."""
+        node = self.node
+        assert node.register is not None
+        other_members = set(node.register.in_sync) - {node.me}
+        return any(self._is_exiting or member.node != node.reserve for member in other_members)
+
+    def _start_handover(self, primary_role: PrimaryRole, now: ClockReading) -> None:
+        timing = self.node.timing
+        self._handover_deadline_us = now.boot_us + timing.handover_us
+        self._leave_deadline_us = self._handover_deadline_us + timing.grace_us
+        primary_role.start_handover(now)
+
+    def _hand_over_if_spare(self, primary_role: PrimaryRole, now: ClockReading) -> None:
+        """Start a handover if this primary is the reserve, and the other members suffice again (R22)."""
+        if not self.node.is_reserve or not self.active or primary_role.leaves or self._is_exiting:
+            return
+        # Without the witness, an attempt would only interrupt service.
+        if self._heartbeats.is_witness_silent or not self.node.may_request_swap:
+            return
+        if primary_role.in_sync_changes.can_spare_reserve(now.boot_us) and self._reserve_handovers.take_due(
+            now.boot_us
+        ):
+            self._is_operator_switchover, self._leave_announced_epoch = False, None
+            self._start_handover(primary_role, now)
+
     def _continue_handover(self, now: ClockReading) -> None:
         """Notify the witness once a successor has the whole log (R11).
 
-        Cancel the handover if it has not completed within `handover`, or if no other member is in sync.
+        Cancel the handover if it has not completed within `handover`, or if no other member could take over.
         """
         primary_role, node = self.leading, self.node
         if primary_role is None or not primary_role.leaves:
             return
-        assert node.register is not None
-        if now.boot_us >= self._handover_deadline_us or node.register.in_sync == (node.me,):
+        if now.boot_us >= self._handover_deadline_us or not self._has_possible_successor:
             primary_role.cancel_handover()
             self._leave_deadline_us = self._leave_announced_epoch = None
         elif self._heartbeats.unanswered_count:
@@ -580,7 +612,7 @@ class Replica:
         """Let the successor correct log time at once, if it is behind and an operator asked for this handover (R13)."""
         node = self.node
         assert self.leading is not None
-        if not self._is_exiting and self.leading.clock.skew_us(now) < -CLOCK_JUMP_US:
+        if self._is_operator_switchover and self.leading.clock.skew_us(now) < -CLOCK_JUMP_US:
             node.send_to_peer(successor, WallClock(node.cluster_id, node.epoch, node.me, now.wall_us))
 
     def _awaits_successor(self, now: ClockReading) -> bool:
@@ -604,6 +636,13 @@ class Replica:
         node.send_to_peer(recipient, Leaving(node.cluster_id, node.epoch, node.me))
         node.has_left = self._is_exiting
 
+    def _repeat_leave_notice(self, register: Register) -> None:
+        """Tell a new epoch's primary that this member is stopping, so that it admits the reserve at once (R22)."""
+        node = self.node
+        if node.has_left and node.reserve is not None and node.me in register.in_sync and register.primary != node.me:
+            node.has_left = False  # for this notice only
+            self._send_leave_notice(register.primary.node)
+
     def _on_leaving(self, leaving_message: Leaving, sender: str, now: ClockReading) -> None:
         """Handle a peer's shutdown or handover notice. It must be about the sender and the current epoch."""
         node = self.node
@@ -612,6 +651,8 @@ class Replica:
         elif self.leading is not None:
             if self._primary_role_for(leaving_message.epoch):
                 self.leading.on_leaving(leaving_message.member, now.boot_us)
+                if node.reserve is not None:  # clients now wait for the reserve's join (R22)
+                    self.leading.tick(now)
         elif (backup_role := self._backup_role_for(leaving_message.epoch, sender)) is not None:
             backup_role.is_left = True
             self._try_promotion(now)
@@ -700,6 +741,8 @@ class Replica:
         if is_own_claim and self.leading is not None:
             self.leading.on_register(register, now)
         elif is_own_claim and self.role is Role.CLAIMING:
+            assert self.following is not None
+            self._failed_primary = None if self.following.is_left else self.following.primary
             node.adopt(register, now.boot_us)
             self.following = None
             self._change_role("elected primary")
@@ -711,6 +754,9 @@ class Replica:
             node.discard_uncommitted_state()
             node.adopt(register, now.boot_us)
             self.following = self._backup_factory(node, now.boot_us)
+            self._repeat_leave_notice(register)
+            if node.is_reserve:  # the epoch that admits the reserve may follow at once, and clients wait for it (R22)
+                self._heartbeats.allow_extra()
 
     def _try_promotion(self, now: ClockReading) -> None:
         """Try to become primary if this node is in sync and no primary appears to be working (R5, R6, R21)."""
@@ -786,6 +832,8 @@ class Replica:
             self.leading = self._primary_factory(
                 node, now, self._promotion_cause, self._primary_silence_us, self._promotion_started_us
             )
+            if self._failed_primary is not None:  # if the claim had to keep it, another server can replace it at once
+                self.leading.on_peer_gone(self._failed_primary)
 
     def _start_serving_if_ready(self) -> None:
         if self.role is Role.OPENING and self.leading is not None and self.leading.opened:

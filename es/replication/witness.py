@@ -69,10 +69,11 @@ class SaveRegister:
 
 @dataclass(slots=True, frozen=True)
 class SendReply:
-    """Send `message` to the requesting node."""
+    """Send `message` to the requesting node. With `needs_clock`, send a `WitnessClock` just before it (R13)."""
 
     node: str
     message: Message
+    needs_clock: bool = False
 
 
 WitnessEffect: TypeAlias = SaveRegister | SendReply | Halt
@@ -133,7 +134,9 @@ class Witness:
             self.heard_us[message.member] = now_us - self.timing.grace_us  # silent until its next message (R11)
             effects += self._test_disk(register, now_us)  # the primary steps down when it receives the reply
         assert self.register is not None
-        return [*effects, SendReply(message.member.node, Registered(self.register, now_us))]
+        # Only a server that is about to start its own epoch may need the witness's clock (R13).
+        starts_epoch = message.member == self.register.primary and message.epoch < self.register.epoch
+        return [*effects, SendReply(message.member.node, Registered(self.register, now_us), needs_clock=starts_epoch)]
 
     def on_saved(self, now_us: int) -> None:
         """Record that the last step's `SaveRegister` has become durable."""

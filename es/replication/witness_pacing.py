@@ -43,6 +43,10 @@ class HeartbeatPacer:
         self._has_sent_extra = True
         return is_allowed
 
+    def allow_extra(self) -> None:
+        """Allow another additional heartbeat in this interval."""
+        self._has_sent_extra = False
+
     def on_sent(self, now_us: int) -> None:
         self._sent_us = now_us
         self.unanswered_count += 1

@@ -37,6 +37,7 @@ from es.replication.messages import (
     Message,
     Register,
     WallClock,
+    WitnessClock,
     pack,
     sorted_members,
     unpack,
@@ -165,6 +166,9 @@ class SimulatedCluster(SimulatedWorld):
         self.load = load
         self.checker = InvariantChecker()
         self.min_copies = faults.min_copies
+        self.reserve = faults.reserve
+        self.configured_reserves = dict.fromkeys(servers, faults.reserve)
+        """The reserve in each server's configuration, which the server reads when it starts."""
         self._read_arrivals: dict[int, tuple[ClientAnswer, int]] = {}
         """Each waiting read and the last acknowledged event on its arrival, by the id of its answer."""
         self.rebuilding = RegisterRebuildChecker()
@@ -283,7 +287,15 @@ class SimulatedCluster(SimulatedWorld):
                 return
             if isinstance(effect, Halt):
                 raise InvariantViolation("halt", f"the witness halted: {effect.code}: {effect.sentence}")
+            if effect.needs_clock:
+                self._deliver_witness_clock(self.nodes[effect.node])
             self.send(WITNESS, effect.node, self._deliver, effect.message, WITNESS)
+
+    def _deliver_witness_clock(self, node: SimulatedNode) -> None:
+        """Deliver the clock without the network: it shares the reply's connection, so it never arrives after it."""
+        if node.replica is not None:
+            message = self._encode_and_decode(WitnessClock(CLUSTER_ID, self.clock(WITNESS).wall_us))
+            self._run_effects(node, node.replica.step(message, WITNESS, self.clock(node.name)))
 
     def _start_register_write(
         self, register: Register, remaining_effects: Sequence[WitnessEffect]
@@ -323,7 +335,9 @@ class SimulatedCluster(SimulatedWorld):
         node.flush_planned = False
         node.promised = -1
         node.disk.free_us = self.now_us
-        node.replica = Replica(node.log, self.machines(), self.timing, self.clock(node.name), None, self.min_copies)
+        now = self.clock(node.name)
+        reserve = self.configured_reserves[node.name]
+        node.replica = Replica(node.log, self.machines(), self.timing, now, None, self.min_copies, reserve)
         node.heard = set()
         self._tick_and_reschedule(node, node.lives)
 
@@ -562,9 +576,9 @@ class SimulatedCluster(SimulatedWorld):
         return [name for name, node in self.nodes.items() if node.replica is not None and node.replica.active]
 
     def is_in_sync(self) -> bool:
-        """Return whether exactly one node is serving as primary and every node, with its current disk, is in sync."""
-        all_in_sync = all(node.member in self.register.in_sync for node in self.nodes.values())
-        return all_in_sync and len(self.serving_primaries()) == 1
+        """Return whether exactly one node serves, and every node but the reserve is in sync with its current disk."""
+        expected_members = {node.member for name, node in self.nodes.items() if name != self.reserve}
+        return set(self.register.in_sync) == expected_members and len(self.serving_primaries()) == 1
 
     def is_settled(self) -> bool:
         """Return whether the cluster is in sync and idle, with equal logs that are fully committed and applied."""

@@ -5,6 +5,7 @@ the rule fails. See `es.testing.scripted_scenario` for the script syntax.
 """
 
 from es.testing.replacement_schedules import REPLACEMENT_SCHEDULES
+from es.testing.reserve_schedules import RESERVE_SCHEDULES
 from es.testing.takeover_schedules import TAKEOVER_SCHEDULES
 
 DIRECTED: dict[str, str] = {
@@ -560,5 +561,6 @@ DIRECTED: dict[str, str] = {
 """,
     **TAKEOVER_SCHEDULES,
     **REPLACEMENT_SCHEDULES,
+    **RESERVE_SCHEDULES,
 }
 """Scripts, keyed by the name of the mutant that each one detects."""

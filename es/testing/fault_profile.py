@@ -50,6 +50,8 @@ class FaultProfile:
     """Mean interval between signals, mostly false, that the primary's process has ended (R5). 0 disables them."""
     min_copies: int = field(default=1, compare=False)
     """The servers' setting (R20). It is no fault, so a profile can equal `CALM` with any value."""
+    reserve: str | None = field(default=None, compare=False)
+    """The name of the reserve (R22), which is a setting like `min_copies`."""
     wrong_clock_every_ms: int = 0
     """Mean interval between takeovers by a backup whose wall clock is wrong by days (R13). 0 disables them."""
 

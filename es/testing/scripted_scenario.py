@@ -2,6 +2,7 @@
 
     > application rooms     select the application (default: ledger); must come first
     > servers a b c         name the servers (default: a b); like `min_copies 2`, it must precede other commands
+    > reserve c             make c the reserve; it must precede other commands too
     > credit x 5 at a       send a ledger credit to node a; `total at a` reads the total
     > probe a               read a's state and position; the answers are checked, but not traced
     > run 500               advance 500 ms; no trace lines means that nothing notable happened
@@ -163,7 +164,13 @@ class ScriptedClient:
 class ScriptedCluster(ReplaceableWitnessCluster):
     """A cluster without random faults that can hold back messages and traces the witness's refusals."""
 
-    def __init__(self, vocabulary: ScriptVocabulary, servers: Sequence[str] = "ab", min_copies: int = 1) -> None:
+    def __init__(
+        self,
+        vocabulary: ScriptVocabulary,
+        servers: Sequence[str] = "ab",
+        min_copies: int = 1,
+        reserve: str | None = None,
+    ) -> None:
         self.client = ScriptedClient(vocabulary)
         self.held: list[HeldMessage] = []
         self.holding: set[tuple[str, str, str]] = set()
@@ -171,7 +178,7 @@ class ScriptedCluster(ReplaceableWitnessCluster):
         self.lines: list[str] = []
         self.refusals: set[str] = set()
         self.stored_registers: dict[int, Register] = {}
-        profile = replace(CALM, min_copies=min_copies)
+        profile = replace(CALM, min_copies=min_copies, reserve=reserve)
         super().__init__(SEED, lambda: [vocabulary.machine()], self.client, Timing(), profile, servers)
 
     def add_trace_line(self, what: str) -> None:
@@ -265,6 +272,7 @@ def play(script: str, vocabularies: Sequence[ScriptVocabulary] = (LEDGER,)) -> s
     `InvariantViolation` if an invariant is broken and `ValueError` for an unknown command.
     """
     vocabulary, servers, min_copies = vocabularies[0], ["a", "b"], 1
+    reserve: str | None = None
     cluster: ScriptedCluster | None = None
     transcript: list[str] = []
     for line in script.splitlines():
@@ -279,8 +287,10 @@ def play(script: str, vocabularies: Sequence[ScriptVocabulary] = (LEDGER,)) -> s
                 servers = words[1:]
             elif cluster is None and words[:1] == ["min_copies"]:
                 min_copies = int(words[1])
+            elif cluster is None and words[:1] == ["reserve"] and len(words) == 2:  # a longer command books rooms
+                reserve = words[1]
             else:
-                cluster = cluster or ScriptedCluster(vocabulary, servers, min_copies)
+                cluster = cluster or ScriptedCluster(vocabulary, servers, min_copies, reserve)
                 _run_command(cluster, words)
                 transcript += cluster.lines
                 cluster.lines = []

@@ -74,7 +74,10 @@ class ReplicationLogger:
         previous_backups = self._backups
         self._backups = {member.node for member in node.register.in_sync if member != node.me}
         for name in sorted(previous_backups - self._backups):
-            self._warning(f"lost the backup on server {name}")
+            if name == node.reserve and self._backups:
+                self._info(f"the reserve, server {name}, is no longer needed")
+            else:
+                self._warning(f"lost the backup on server {name}")
         for name in sorted(self._backups - previous_backups):
             self._info(f"server {name} is in sync as a backup")
         if not self._backups:
@@ -106,7 +109,10 @@ class ReplicationLogger:
             return
         if self._is_in_sync and not replica.is_in_sync(now):
             self._is_in_sync = False
-            self._warning("no longer in sync; this server cannot take over until it has caught up")
+            if replica.node.is_reserve:
+                self._info("no longer in sync; this server follows the log as the reserve")
+            else:
+                self._warning("no longer in sync; this server cannot take over until it has caught up")
         elif not self._is_in_sync and replica.is_in_sync(now) and not replica.node.has_unapplied_commits:
             self._is_in_sync, self._is_fetching = True, False
             self._info("in sync with the primary and ready to take over")

@@ -14,7 +14,7 @@ from es.log.directory_lock import DirectoryLock
 from es.replication.bootstrap import Bootstrap
 from es.replication.clock_reading import ClockReading
 from es.replication.effects import Halt
-from es.replication.messages import Checkpointed, Register, pack, sender_of, unpack, unpack_register
+from es.replication.messages import Checkpointed, Register, WitnessClock, pack, sender_of, unpack, unpack_register
 from es.replication.rebuild import Rebuild
 from es.replication.witness import WITNESS_WHYS, SaveRegister, SendReply, Witness, WitnessEffect
 from nodes.config.cluster import ClusterConfig, http_address
@@ -169,7 +169,9 @@ class WitnessProcess(Collector):
                 case SaveRegister(register):
                     if not self._save_register(register):
                         return
-                case SendReply(_, message):
+                case SendReply(_, message, needs_clock):
+                    if needs_clock:
+                        self._reply(session, pack(WitnessClock(self._config.cluster_id, self._loop.clock().wall_us)))
                     self._reply(session, pack(message))
                 case Halt(_, sentence):
                     raise Halted(f"{self._path}: {sentence}; {witness_remedy(self._config)}")

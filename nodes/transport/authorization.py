@@ -32,6 +32,7 @@ from es.replication.messages import (
     StateDigest,
     Unregistered,
     WallClock,
+    WitnessClock,
     sender_of,
 )
 from nodes.keys.principals import NODES, Kinds, Principal
@@ -55,7 +56,7 @@ BACK: Final[Mapping[str, Verbs]] = {
     BATCHES: (Frame,),
     BEACONS: (Beacon,),
     REPAIR: (Batches, Mismatch, RolledBack, Leaving, WallClock),
-    WITNESS: (Registered, Granted, Checkpointed, Challenge, RebuildChallenge),
+    WITNESS: (Registered, WitnessClock, Granted, Checkpointed, Challenge, RebuildChallenge),
 }
 """The message types that a listener may send to a connected server, by socket name."""
 

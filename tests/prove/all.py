@@ -54,6 +54,7 @@ PROOFS: Final = {
     "sim": Proof("python -m tests.model.validated_sim --seeds", 50_000),
     "sim_one_round_trip": Proof("python -m tests.model.validated_sim --one-round-trip --seeds", 10_000),
     "three_servers": Proof("python -m tests.simulation.three_servers --count", 10_000),
+    "reserve": Proof("python -m tests.simulation.reserve_schedules --count", 10_000),
     "two_copies": Proof("python -m tests.simulation.two_copies --count", 10_000),
     "lasting_cuts": Proof("python -m tests.simulation.lasting_cuts --count", 2_000),
     "installations": Proof("python -m tests.prove.installations --count", 1),

@@ -13,6 +13,7 @@ VOCABULARIES = (LEDGER, RoomsVocabulary())
 THREE = "servers a b c; run 1000; credit x 5 at a; run 60"
 PAIR_REQUIRING_TWO = "min_copies 2; run 1000; credit x 5 at a; run 60"
 THREE_REQUIRING_TWO = f"min_copies 2; {THREE}"
+WITH_RESERVE = f"reserve c; {THREE_REQUIRING_TWO}"
 
 
 def run(setup, commands):

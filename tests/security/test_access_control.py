@@ -26,6 +26,7 @@ from es.replication.messages import (
     Register,
     Registered,
     RolledBack,
+    WitnessClock,
 )
 from nodes.rooms.wire.messages import DirectoryRequest
 from nodes.rooms.wire.schema import to_wire_map
@@ -274,6 +275,7 @@ def messages_never_sent_by_clients(cluster_id: str, member: Member) -> list[Mess
         RolledBack(cluster_id, 9, member, 9),
         Granted(cluster_id, 9, member),
         Registered(register, 9),
+        WitnessClock(cluster_id, 9),
     ]
 
 

@@ -6,6 +6,7 @@ Any change to the simulator's random draws invalidates the seeds. `aulario sim -
 from typing import NamedTuple
 
 from es.testing.directed_schedules import DIRECTED
+from es.testing.reserve_schedules import RESERVE_SCHEDULES
 from es.testing.scripted_scenario import play
 from es.testing.takeover_schedules import TAKEOVER_SCHEDULES
 from ops.lab.sim.suite import FACULTIES, LEDGER, ROOMS, TERMS, WITNESS, SeededSchedule, run_schedule
@@ -55,6 +56,7 @@ FOUND_AT: dict[str, SeededSchedule | str] = {
     "speaks while stalled": "speaks while stalled",
     "stall never noticed": "stall never noticed",
     **{name: name for name in TAKEOVER_SCHEDULES},
+    **{name: name for name in RESERVE_SCHEDULES},
     "stopping backup not required": "stopping backup not required",
     "witness ignores its rollback": "witness ignores its rollback",
     "takeover by wall clock": "takeover by wall clock",
@@ -96,7 +98,7 @@ FOUND_AT: dict[str, SeededSchedule | str] = {
     "doubt forgotten": SeededSchedule(FACULTIES, 9),
     "programs saved last": SeededSchedule(FACULTIES, 87),
     "expiry pushed to the oldest": SeededSchedule(FACULTIES, 29),
-    "refusal of one attempt believed": SeededSchedule(FACULTIES, 30),
+    "refusal of one attempt believed": SeededSchedule(FACULTIES, 44),
     "shrink below min_copies": "shrink below min_copies",
     "replaced disk counted": "replaced disk counted",
     "stuck primary kept": SeededSchedule(LEDGER, 114),

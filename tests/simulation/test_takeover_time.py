@@ -2,6 +2,7 @@
 
 import pytest
 
+from es.replication.effects import WITNESS
 from es.testing.fault_profile import CALM
 from tests.simulation.engine_cluster import WITHIN_US, EngineCluster, Load
 from tests.simulation.idle_cluster import BUSY_US, start_cluster
@@ -104,12 +105,14 @@ def test_primary_that_reclaims_its_role_continues_its_own_log_time():
     assert log_time_offset_us(cluster) == before_us
 
 
-def test_cold_start_uses_the_wall_clock():
+@pytest.mark.parametrize(("clocks_ahead", "days"), [(["a"], 0), ([WITNESS], 0), (["a", WITNESS], 9)])
+def test_cold_start_uses_the_earlier_clock_of_the_server_and_the_witness(clocks_ahead, days):
     cluster = start_cluster(BUSY_US)
     before_us = log_time_offset_us(cluster)
     for name in "ab":
         cluster.crash(name)
-    cluster.jump_clock(NINE_DAYS_US)
+    for name in clocks_ahead:
+        cluster.jump_clock(NINE_DAYS_US, name)
     cluster.restart("a")
     cluster.run_until(lambda: cluster.serving_primaries() == ["a"], WITHIN_US, "a restarts")
-    assert log_time_offset_us(cluster) - before_us == NINE_DAYS_US
+    assert log_time_offset_us(cluster) - before_us == days * 86_400 * SECOND_US

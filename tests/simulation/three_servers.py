@@ -39,10 +39,12 @@ class ValidatedCluster(TraceValidator, ReplaceableWitnessCluster):
 class Schedule:
     """One seed's cluster, its load and its faults."""
 
-    def __init__(self, seed: int, *, replaces_witness: bool = False, min_copies: int = 1) -> None:
+    def __init__(
+        self, seed: int, *, replaces_witness: bool = False, min_copies: int = 1, reserve: str | None = None
+    ) -> None:
         self._rng = random.Random(seed)
         self._load = WitnessReplacementLoad(seed) if replaces_witness else LedgerLoad(seed)
-        profile = replace(FaultProfile.randomized(seed), min_copies=min_copies)
+        profile = replace(FaultProfile.randomized(seed), min_copies=min_copies, reserve=reserve)
         self.cluster = ValidatedCluster(seed, lambda: [Ledger()], self._load, Timing(), profile, SERVERS)
         self._faults: Mapping[str, Callable[[str, int], None]] = {
             "crash": self._crash,
@@ -57,24 +59,35 @@ class Schedule:
 
     def run(self) -> None:
         """Run the schedule. Raises InvariantViolation, or any assertion error from the production code."""
-        cluster, load = self.cluster, self._load
-        for _ in range(FAULTS):
-            cluster.run_for(self._random_duration_us())
-            self._inject_fault()
-        cluster.run_for(self._random_duration_us())
-        if cluster.min_copies > 1 and self._rng.random() < 0.25:
+        self._run_with_faults(FAULTS)
+        if self.cluster.min_copies > 1 and self._rng.random() < 0.25:
             self._separate_servers()
-        check_core_progress(cluster, self._rng)
+        check_core_progress(self.cluster, self._rng)
+        if self._heal(WITHIN_US):
+            self._check_logs()
+
+    def _run_with_faults(self, count: int) -> None:
+        for _ in range(count):
+            self.cluster.run_for(self._random_duration_us())
+            self._inject_fault()
+        self.cluster.run_for(self._random_duration_us())
+
+    def _heal(self, within_us: int) -> bool:
+        """End all faults, and return whether the cluster can recover without a restore."""
+        cluster = self.cluster
         cluster.run_for(FAULT_US_MAX)  # every scheduled fault ends
         cluster.heal()
         cluster.run_until(
             lambda: (cluster.is_in_sync() and not cluster.is_witness_empty) or bool(cluster.lost_servers),
-            cluster.remaining_hang_us + WITHIN_US,
+            cluster.remaining_hang_us + within_us,
             "one server leads, with all in sync",
         )
-        if cluster.lost_servers:  # a new witness needs a disk that was wiped, so it rightly stays empty
-            assert all(cluster.nodes[name].disk.replaced for name in cluster.lost_servers)
-            return
+        # A new witness that needs a disk that was wiped rightly stays empty.
+        assert all(cluster.nodes[name].disk.replaced for name in cluster.lost_servers)
+        return not cluster.lost_servers
+
+    def _check_logs(self) -> None:
+        cluster, load = self.cluster, self._load
         load.stop()
         cluster.run_until(
             lambda: load.idle() and cluster.is_settled(), WITHIN_US, "all that was asked ends, equal logs"
@@ -131,8 +144,10 @@ class Schedule:
     def _wipe(self, name: str, duration_us: int) -> None:
         """Wipe a server's disk if it is out of sync, or if `min_copies` promises to survive its loss."""
         cluster = self.cluster
-        is_first_loss = all(node.member in cluster.register.in_sync for node in cluster.nodes.values())
-        if cluster.nodes[name].member not in cluster.register.in_sync or (cluster.min_copies > 1 and is_first_loss):
+        in_sync = set(cluster.register.in_sync)
+        expected_members = {node.member for node in cluster.nodes.values() if node.name != cluster.reserve}
+        is_first_loss = expected_members <= in_sync <= {node.member for node in cluster.nodes.values()}
+        if cluster.nodes[name].member not in in_sync or (cluster.min_copies > 1 and is_first_loss):
             self._crash(name, duration_us)
             self.cluster.wipe(name)
 

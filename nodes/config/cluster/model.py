@@ -340,6 +340,9 @@ class ClusterConfig:
             raise ConfigError(keys[0], f"a reserve needs {SERVERS_MIN} other servers; add a server, or remove this key")
         if self.engine is not None:
             raise ConfigError(keys[0], "cannot be used with NATS; remove it, and set engine.replicas instead")
+        if self.min_copies == len(self.servers):
+            reason = f"must not exceed the number of servers other than the reserve ({len(self.servers) - 1}); lower it"
+            raise ConfigError("min_copies", reason, (keys[0],))
         if self.server(self.preferred).reserve:
             reason = f"{self.preferred!r} is the reserve, which cannot be the first primary; name another server"
             raise ConfigError("preferred", reason, (keys[0],))

@@ -27,6 +27,8 @@ ATTEMPTS: Final = 2
 def switchover(directory: Path, config_file: Path | None) -> None:
     """Make another server the primary. Run this on the current primary's machine.
 
+    The reserve is never chosen.
+
     If log time is behind the clocks of both servers, this also corrects it. A primary that receives SIGTERM hands over
     too, but leaves log time as it is.
 
@@ -53,8 +55,13 @@ def _hand_over(config: ClusterConfig) -> None:
         raise OperationError(
             "the witness is not responding: start it, since no server can take over without it", UNREACHABLE
         )
-    if len(in_sync_server_names(cluster_status, primary)) < 2:
+    backups = in_sync_server_names(cluster_status, primary) - {name}
+    if not backups:
         raise OperationError(f"only server {name} is in sync: wait until another server has caught up", REFUSED)
+    if backups == {config.reserve_name}:
+        raise OperationError(
+            f"only the reserve is in sync with server {name}: wait until another server has caught up", REFUSED
+        )
     pid = lock_holder_pid(config.server(name).data)
     if pid is None:
         raise OperationError(

@@ -16,6 +16,7 @@ from es.testing.mutants import Mutant
 from es.testing.mutants.bootstrap import BOOTSTRAP_MUTANTS
 from es.testing.mutants.early_takeover import TAKEOVER_MUTANTS
 from es.testing.mutants.log_matching import CHAIN_MUTANTS
+from es.testing.mutants.reserve import RESERVE_MUTANTS
 from es.testing.mutants.shutdown import LEAVING_MUTANTS
 from es.testing.mutants.stuck_primary import STUCK_PRIMARY_MUTANTS
 from es.testing.mutants.timeouts import SILENCE_MUTANTS
@@ -173,6 +174,7 @@ MUTANTS: dict[str, Mutant] = (
     | LEAVING_MUTANTS
     | BOOTSTRAP_MUTANTS
     | REPLACEMENT_MUTANTS
+    | RESERVE_MUTANTS
     | ROOMS_MUTANTS
     | FACULTY_MUTANTS
 )

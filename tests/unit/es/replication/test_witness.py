@@ -169,7 +169,8 @@ def test_witness_persists_a_register_swap_with_its_author_before_replying() -> N
     witness = running_witness()
     save, reply = witness.step(swap(), LATER_US)
     new_register = Register("c", 8, B, (B,), 4, "b-life")
-    assert (save, reply) == (SaveRegister(new_register), SendReply("b", Registered(new_register, LATER_US)))
+    assert save == SaveRegister(new_register)
+    assert reply == SendReply("b", Registered(new_register, LATER_US), needs_clock=True)
     assert witness.register == new_register
 
 

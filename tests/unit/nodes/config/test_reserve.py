@@ -55,6 +55,7 @@ def test_digests_differ_if_servers_disagree_about_the_reserve(tmp_path):
     [
         (servers("ab", reserves="b"), r"toml:5: servers\[1\].reserve: a reserve needs 2 other servers"),
         (servers("abcd", reserves="cd"), r"servers\[3\].reserve: only one server can be the reserve"),
+        ("min_copies = 3\n" + servers("abc", reserves="c"), "min_copies: must not exceed the number of servers other"),
         (servers("abc", reserves="a"), "preferred: 'a' is the reserve"),
         (servers("abc", reserves="c") + NATS, r"servers\[2\].reserve: cannot be used with NATS"),
     ],
