@@ -20,7 +20,7 @@ CALLS = "/^(open|mkdir|rename|unlink|write|pwrite|sendfile|copy_file_range|fsync
 EXEMPT = re.compile(r"holder\.lock|\.lock|\.probe-.*|(data|lock)\.mdb|last_write|register\.(new|old)")
 """Locks and spare files may be lost. The log has its own tests, because LMDB also writes with O_DSYNC."""
 
-WRITTEN_LAST = {"backup": "complete", "join": "aulario.toml", "replace-witness": "aulario.toml"}
+WRITTEN_LAST = {"backup": "complete"} | dict.fromkeys(("join", "replace-witness", "add-reserve"), "aulario.toml")
 """The file that marks a command's directory as usable."""
 
 
@@ -131,6 +131,12 @@ def test_bundles_and_joined_machines_are_flushed(root: Path) -> None:
     run_and_check(root, "replace-machine b --dir srv/a")
     run_and_check(root, "accept-machine b.keys --dir srv/witness")
     run_and_check(root, "replace-witness spare/witness --dir srv/a")
+
+
+def test_added_reserve_is_flushed_before_its_settings(root: Path) -> None:
+    init(root, f"{MACHINES} --servers 2")
+    run_and_check(root, "join witness.bundle")
+    run_and_check(root, "add-reserve")
 
 
 @pytest.mark.parametrize("failing_file", ["log", "{archive}/complete.moving"])

@@ -7,7 +7,8 @@ import shlex
 import shutil
 import signal
 import subprocess
-from collections.abc import Iterator
+import sys
+from collections.abc import Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager, suppress
 from functools import partial
 from itertools import count
@@ -46,6 +47,16 @@ def commands_in(page: str, heading: str) -> list[Command]:
     return commands
 
 
+def restore_from(survivor: str) -> list[Command]:
+    """Return the guide's commands, in which only the witness's machine survives, for another survivor."""
+    names = {"witness": survivor, survivor: "witness"}
+    commands = []
+    for machine, text in commands_in("backup.md", "Restore from the last machine"):
+        text = re.sub(r"\w+(?=\.bundle)", lambda match: names.get(match[0], match[0]), text)
+        commands.append(Command(names.get(machine, machine), text.replace(ADDRESSES[survivor], ADDRESSES["witness"])))
+    return commands
+
+
 def replacement_of(lost: str, survivor: str) -> list[Command]:
     """Return the guide's commands, in which `b` is lost and `a` survives, for another machine."""
     if lost == "witness":
@@ -66,6 +77,8 @@ class Machines:
         self._profile = profile
         self._running: dict[str, subprocess.Popen[bytes]] = {}
         self._numbers = count()
+        self.release: Mapping[str, str] | None = None
+        """The environment of an extracted release, if commands are to run that instead of the checkout."""
         # Most tests need no room list. The checkout of an earlier release has the samples without this option.
         self.adds_sample_rooms = "--sample-rooms" in (checkout / "ops/commands/cluster/configuration.py").read_text()
         for name in ADDRESSES:
@@ -85,8 +98,9 @@ class Machines:
         for command in commands:
             self.run(*command)
 
-    def install(self) -> None:
-        self.follow(commands_in("install.md", "Create the cluster"))
+    def install(self, init_options: str = "") -> None:
+        init, *other_commands = commands_in("install.md", "Create the cluster")
+        self.follow([init._replace(text=f"{init.text} {init_options}"), *other_commands])
 
     def run(self, machine: str, command: str) -> str:
         """Run a command that must succeed, and return its output. A long-running one is left running."""
@@ -170,8 +184,9 @@ class Machines:
     def _options(self, machine: str, command: str) -> dict:
         arguments = shlex.split(command)
         if arguments[0] == "aulario":
-            arguments[:1] = command_prefix(self._checkout)
-        return {"args": arguments, "cwd": self.home(machine), "env": self.environment(), "stdin": subprocess.DEVNULL}
+            arguments[:1] = [sys.executable, "-m", "aulario"] if self.release else command_prefix(self._checkout)
+        environment = self.environment() | dict(self.release or {})
+        return {"args": arguments, "cwd": self.home(machine), "env": environment, "stdin": subprocess.DEVNULL}
 
     def _start(self, machine: str, command: str) -> None:
         terminal = self._root / f"terminal-{next(self._numbers)}-{machine}"

@@ -21,6 +21,7 @@ from urllib.parse import urlencode
 
 from nodes.process.parent_death import die_with_parent
 from nodes.replication.status_client import fetch_status
+from ops.config.machines import RESERVE
 from tests.bench.checkouts import THIS, Checkout
 from tests.certificates import client_context, write_certificate
 from tests.links.machines import ADDRESSES, machines_in
@@ -49,7 +50,7 @@ def interface_of(machine: str) -> Address:
 
 
 class ProductionCluster:
-    """Processes are named `a`, `web-a`, `witness` and so on."""
+    """Processes are named `a`, `web-a`, `witness`, `reserve` and so on."""
 
     def __init__(self, machines, root, stack, checkout, servers):
         self.machines = machines
@@ -78,6 +79,8 @@ class ProductionCluster:
     def start_all(self):
         """Start every process, and create a token and a coordinator's session."""
         self.start("witness")
+        if self.machines.config().reserve_name:
+            self.start(RESERVE)
         for server in self.servers:
             self.start(server)
             self.start(f"web-{server}")
@@ -91,8 +94,8 @@ class ProductionCluster:
         self.cookie = self._sign_in(reply.text)
 
     def start(self, process: str) -> None:
-        machine = process.removeprefix("web-")
-        command = ["server", machine] if process in self.servers else [process.partition("-")[0]]
+        machine = "witness" if process == RESERVE else process.removeprefix("web-")
+        command = ["server", process] if process in (*self.servers, RESERVE) else [process.partition("-")[0]]
         with self.machines.on(machine), (self._root / f"{process}.log").open("ab") as log:
             child = subprocess.Popen(
                 [sys.executable, "-m", "aulario", *command],  # not forked, because the time to start matters
@@ -185,8 +188,11 @@ class ProductionCluster:
             assert stored == confirmed, f"lost: {confirmed - stored}; doubled or unconfirmed: {stored - confirmed}"
 
     def _primary_if_ready(self):
-        register = fetch_status(self.machines.config().witness.http)
-        if register and len(register["in_sync"]) == len(self.servers) and all(map(self._is_current, self.servers)):
+        config = self.machines.config()
+        if config.reserve_name and not (fetch_status(config.server(RESERVE).http) or {}).get("ready"):
+            return None
+        register = fetch_status(config.witness.http)
+        if register and set(register["in_sync"]) == set(self.servers) and all(map(self._is_current, self.servers)):
             return register["primary"]
         return None
 

@@ -2,13 +2,16 @@
 
 import json
 import time
-from contextlib import closing, suppress
+from collections.abc import Iterator
+from contextlib import closing, contextmanager, suppress
 from http.client import HTTPConnection, HTTPException
 from itertools import count, cycle
 from pathlib import Path
+from threading import Event
 from typing import NamedTuple
 
 from ops.cluster.status_polling import connected_processes
+from ops.config.machines import find_machine
 from tests.links.campus import SERVERS, Traffic
 from tests.links.machines import Machines, replacement_of
 from tests.process.running_cluster import WITHIN_S, wait_for
@@ -40,17 +43,19 @@ def book_on(machines: Machines, machine: str, token: str, program: str, hours: s
 
 def wait_until_disconnected(machines: Machines, machine: str) -> None:
     """Wait until the servers have noticed that a machine is gone, as they would have before a person reacts."""
-    survivor, process = "b" if machine == "a" else "a", machine if machine == "witness" else f"server-{machine}"
-    wait_for(lambda: process not in connected_processes(machines.status(survivor)), f"the disconnection of {machine}")
+    survivor = "b" if machine == "a" else "a"
+    processes = set(find_machine(machines.config(survivor), machine).process_names)
+    wait_for(lambda: not processes & connected_processes(machines.status(survivor)), f"the disconnection of {machine}")
 
 
-def replace_under_load(machines: Machines, lost: str, token: str) -> Replacement:
-    survivor = "b" if lost == "a" else "a"
-    numbers, confirmed = count(), []
+@contextmanager
+def booking_load(machines: Machines, token: str, name: str, confirmed: list[str]) -> Iterator[Traffic]:
+    """Book through both web interfaces during the block, and add each confirmed program to `confirmed`."""
+    numbers, is_over = count(), Event()
 
     def book() -> None:
         number = next(numbers)
-        program = f"Course-{lost}-{number}"
+        program = f"Course-{name}-{number}"
         day, hour = ("TU", "WE", "TH", "FR")[number % 4], 8 + number // 4 % 12
         deadline_s = time.monotonic() + WITHIN_S
         for machine in cycle(SERVERS if number % 2 else reversed(SERVERS)):
@@ -59,10 +64,21 @@ def replace_under_load(machines: Machines, lost: str, token: str) -> Replacement
                 confirmed.append(program)
                 return
             assert retry_s < deadline_s, f"{program} was never confirmed"
-            time.sleep(max(0, retry_s - time.monotonic()))  # a machine without power would not even refuse
+            if is_over.wait(max(0, retry_s - time.monotonic())):  # a machine without power would not even refuse
+                return
 
     with closing(Traffic(book, BOOK_EVERY_S)) as traffic:
-        traffic.wait_for_new_calls()
+        try:
+            traffic.wait_for_new_calls()
+            yield traffic
+        finally:
+            is_over.set()
+
+
+def replace_under_load(machines: Machines, lost: str, token: str) -> Replacement:
+    survivor = "b" if lost == "a" else "a"
+    confirmed: list[str] = []
+    with booking_load(machines, token, lost, confirmed) as traffic:
         machines.unplug(lost)
         old_home = machines.destroy(lost)
         traffic.wait_for_new_calls()

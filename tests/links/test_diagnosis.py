@@ -15,7 +15,7 @@ import pytest
 
 from nodes.replication.status_client import fetch_status
 from tests.links import network
-from tests.links.machines import ADDRESSES, commands_in, machines_in
+from tests.links.machines import ADDRESSES, machines_in
 from tests.process.running_cluster import REPOSITORY, wait_for
 from tests.web.client import Client
 
@@ -31,12 +31,15 @@ class Operator:
     def __init__(self, machines, root, cleanup, *, records):
         self.machines, self.root, self.cleanup, self.records = machines, root, cleanup, records
         self.numbers = count()
-        for machine, command in commands_in("install.md", "Create the cluster"):
-            machines.run(machine, command + " --faculties 1" * command.startswith("aulario init"))
+        machines.install("--faculties 1 --servers 2")
         self.token = machines.run("a", "aulario web token new sis --as 'program:1/*'").strip()
 
     def status(self, machine):
-        return json.loads(self.machines.attempt(machine, "aulario status -o json").stdout)
+        """Return a machine's status, without the lasting warning that this pair has no reserve."""
+        status = json.loads(self.machines.attempt(machine, "aulario status -o json").stdout)
+        causes = status["diagnosis"]["causes"]
+        causes[:] = [cause for cause in causes if cause["code"] != "no_reserve"]
+        return status
 
     def expect(self, fault, verdict, code, machine, observers=NAMES, mentions=""):
         """Wait until every observer names only this cause, and return its next step.

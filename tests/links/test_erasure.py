@@ -21,6 +21,7 @@ from tests.web.certified_provider import CLIENT_SECRET, certified_provider, clai
 from tests.web.client import Client
 
 MACHINES = ("a", "b", "witness")
+SERVER_ON = {"a": "a", "b": "b", "witness": "reserve"}
 ISSUER, SITE = "https://10.0.0.1:8443", "http://127.0.0.1:9680"
 OIDC = f"""
 [web.oidc]
@@ -53,7 +54,7 @@ def order_erasure(machines):
 
 
 def read_history(machines, name):
-    with closing(LmdbLog.open(machines.home(name) / f"cluster/server-{name}", readonly=True)) as log:
+    with closing(LmdbLog.open(machines.home(name) / f"cluster/server-{SERVER_ON[name]}", readonly=True)) as log:
         return RequestHistory.of(log.batches())
 
 
@@ -142,13 +143,12 @@ def test_lecturer_is_erased_from_every_machine_and_the_cluster_goes_on(tmp_path,
         (machines.home("a") / "receipts.jsonl").write_text(receipt)
         stop(machines)
 
-        before = {name: read_history(machines, name) for name in "ab"}
+        before = {name: read_history(machines, name) for name in MACHINES}
         assert order_seq <= before["b"].seq < before["a"].seq
         for name in MACHINES:
-            assert name == "witness" or len(files_with_traces(machines.home(name) / "cluster")) >= 2
+            assert len(files_with_traces(machines.home(name) / "cluster")) >= (1 if name == "witness" else 2)
             run(name, f"aulario erase {order_seq} --yes")
             assert files_with_traces(machines.home(name) / "cluster") == []
-        for name in "ab":
             assert allocations_by_event(read_history(machines, name)) == allocations_by_event(before[name])
         export = run("a", "aulario log export")
         assert all(text in export for text in (JUANA, "Juana Gil", "Anatomy review", "ANA-101", "With *, *"))
@@ -185,7 +185,7 @@ def finish_and_check(machines, order_seq, programs):
         machines.run(name, f"aulario erase {order_seq} --yes")
     start(machines)
     assert "erasure_pending" not in warning_codes(machines)
-    for name in "ab":
+    for name in MACHINES:
         assert [row["program"] for row in machines.allocations(name)] == programs
         machines.run(name, "aulario log verify")
         assert files_with_traces(machines.home(name) / "cluster") == []
@@ -198,6 +198,7 @@ def test_forgotten_machine_loses_nothing_and_the_error_names_the_remedy(tmp_path
         machines.install()
         book(machines, "a", "First")
         order_seq, _ = order_erasure(machines)
+        machines.run("a", "aulario status --wait")
         stop(machines)
         for name in set(MACHINES) - {forgotten}:
             machines.run(name, f"aulario erase {order_seq} --yes")

@@ -32,9 +32,9 @@ def test_success_on_one_machine_clears_a_refusal_on_the_other(tmp_path):
         assert "--rooms FILE" not in machines.attempt("a", "aulario today").stderr
 
         assert (send("a", 24), send("a", 3)) == (0, 1)
-        wait_for(lambda: failing() == [True, True], "both servers to report the refusal")
+        wait_for(lambda: failing() == [True] * 3, "all servers to report the refusal")
         assert "would release 21 of 24 sections" in " ".join(machines.run("b", "aulario today").split())
 
         assert send("b", 24) == 0
-        wait_for(lambda: failing() == [False, False], "both servers to report the success")
+        wait_for(lambda: failing() == [False] * 3, "all servers to report the success")
         assert "Refused" not in machines.run("a", "aulario today")

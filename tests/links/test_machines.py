@@ -112,6 +112,7 @@ def assert_only_new_keys_are_admitted(machines, machine, old_home, survivor):
     listeners = {"program:1/*": (config.faculty(1).endpoint, "faculty:1")}
     if machine == "witness":
         listeners["faculty:1"] = server
+        listeners["server:reserve"] = config.witness.endpoint, "witness"
     else:
         listeners |= {"operator:local": server, f"web:{machine}": server}
         listeners[f"server:{machine}"] = config.witness.endpoint, "witness"
@@ -173,7 +174,7 @@ def test_grants_from_a_compromised_machine_are_revoked(machines):
 
 
 def test_joining_again_with_original_bundles_never_makes_an_empty_machine_lead(machines):
-    machines.install()
+    machines.install("--servers 2")
     book(machines, "a", "Algebra")
 
     def join_again(name):
@@ -358,7 +359,7 @@ def test_the_machine_with_the_faculties_of_a_nats_cluster_is_replaced(machines):
 
 
 def test_a_pair_grows_to_three_servers(machines):
-    machines.install()
+    machines.install("--servers 2")
     book(machines, "a", "Algebra")
     page = (REPOSITORY / "docs/operate/install.md").read_text(encoding="utf-8")
     table = re.search(r"```toml\n(.*?)```", page, re.DOTALL)[1]

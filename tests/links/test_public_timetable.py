@@ -106,7 +106,7 @@ def test_only_an_outdated_machine_refuses_while_the_primary_lacks_copies(machine
 
 def test_stopped_server_of_the_in_sync_set_refuses_if_the_primary_has_a_longer_log(machines):
     """Its log may have the last booking without the mark that it was committed."""
-    install(machines, f"{INSTALL[0].text} --min-copies 2", "ab")
+    install(machines, f"{INSTALL[0].text} --servers 2 --min-copies 2", "ab")
     primary = machines.status()["witness"]["primary"]
     backup = machines.config().server("b" if primary == "a" else "a")
     os.kill(fetch_status(backup.http)["pid"], signal.SIGSTOP)

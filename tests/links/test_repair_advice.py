@@ -7,15 +7,14 @@ import shutil
 import pytest
 
 from tests.links import network
-from tests.links.machines import INSTALL, machines_in, replacement_of
+from tests.links.machines import machines_in, replacement_of
 from tests.process.running_cluster import wait_for
 
 
 @pytest.fixture
 def machines(tmp_path):
     with machines_in(tmp_path) as new_machines:
-        for machine, command in INSTALL:
-            new_machines.run(machine, command + " --faculties 1" * command.startswith("aulario init"))
+        new_machines.install("--faculties 1")
         yield new_machines
 
 

@@ -46,6 +46,7 @@ PROOFS: Final = {
     "upgrade": Proof("python -m tests.prove.upgrade --count", 2, least=2),
     "upgrade_three_servers": Proof("python -m tests.prove.upgrade --servers 3 --count", 1),
     "lost_disks": Proof("python -m tests.prove.lost_disks --count", 30, least=2),
+    "lost_machines": Proof("python -m tests.prove.lost_machines --count", 1),
     "links": Proof("python -m tests.links.links --repeat", 20),
     "stuck_primary": Proof("python -m tests.links.stuck_primary --count", 20, least=2),
     "history": Proof("python -m tests.links.history.run --count", 1_200, least=60),

@@ -35,7 +35,8 @@ def find_missing_reserve(cluster: Observations) -> Iterator[DetectedCause]:
             step = Text("mark_reserve", name=cluster.servers[label]["name"])
             yield DetectedCause(Text("reserve_unmarked", process=label), None, [step], is_warning=True)
     elif allows_one_copy and beside_witness:
-        yield DetectedCause(Text("reserve_unused"), None, [Text("raise_min_copies")], is_warning=True)
+        step = Text("raise_min_copies", option=cluster.observer["cluster_option"])
+        yield DetectedCause(Text("reserve_unused"), None, [step], is_warning=True)
     elif allows_one_copy:
         step = Text("add_reserve", option=cluster.observer["cluster_option"])
-        yield DetectedCause(Text("no_reserve"), cluster.machine_of[cluster.primary], [step], is_warning=True)
+        yield DetectedCause(Text("no_reserve"), cluster.machine_of[WITNESS], [step], is_warning=True)

@@ -110,7 +110,7 @@ def test_init_writes_nothing_unless_the_certificate_names_every_server(tmp_path)
 @pytest.mark.slow
 def test_only_servers_get_the_key_and_a_restore_needs_it_again(tmp_path):
     write_certificate(tmp_path, *HOSTS)
-    run(tmp_path, "init", A, B, WITNESS, "--faculties", 1, *HTTPS)
+    run(tmp_path, "init", A, B, WITNESS, "--servers", 2, "--faculties", 1, *HTTPS)  # a reserve would need format 4
     for name in ("a", "witness"):
         assert (tmp_path / f"{name}.bundle").read_bytes().startswith(b"aulario-bundle 2 ")
         run(tmp_path, "join", f"{name}.bundle", "--dir", name)
