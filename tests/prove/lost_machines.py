@@ -15,7 +15,7 @@ from ops.lab.scratch_directory import scratch_directory
 from tests.links.campus import Traffic
 from tests.links.machines import Machines, commands_in, machines_in, restore_from
 from tests.links.replacement_load import booking_load, replace_under_load, wait_until_disconnected
-from tests.process.running_cluster import wait_for
+from tests.process.running_cluster import logged_in_sync_sets, wait_for
 from tests.prove.command import command, replay, start
 from tests.prove.upgrade import PREVIOUS_RELEASE, extract_release
 
@@ -169,8 +169,7 @@ def _cause_codes(machines: Machines) -> list[str]:
 
 
 def _require_two_copies(machines: Machines, name: str) -> None:
-    events = map(json.loads, machines.run(name, "aulario log export").splitlines())
-    sizes = [len(event["body"]["in_sync"]) for event in events if "in_sync" in event["body"]]
+    sizes = list(map(len, logged_in_sync_sets(machines.home(name) / "cluster")))
     assert min(sizes) >= 2, f"an epoch had one server in sync: {sizes}"
 
 

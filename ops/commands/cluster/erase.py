@@ -23,8 +23,8 @@ def erase(order: int, directory: Path, yes: bool) -> None:
     """Rewrite this machine's log and files without the people whose erasure was ordered.
 
     ORDER is the number that aulario people erase printed. All pending orders up to it are carried out together. Stop
-    the whole cluster, run this on each server's machine and then on the witness's, which may have the reserve's log, and
-    start the cluster. It needs room for a copy of the log. If it is interrupted, repeat it.
+    the whole cluster, run this on each server's machine and then on the witness's, which may have the reserve's log,
+    and start the cluster. It needs room for a copy of the log. If it is interrupted, repeat it.
 
     It also deletes this machine's process logs, uploaded lists, snapshots and checkpoints.
 
