@@ -12,7 +12,7 @@ from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, Hours, sorted_hours
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.placements import unchanged_meetings
-from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.requirements import CLASS_LINK_DETAILS, Requirements
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar, parse_date
 
 
@@ -56,7 +56,9 @@ def detail_changes_in_words(
         yield translate("effects.needs", needs=needs) if needs else translate("effects.needs_removed")
     old_details = dict(old_requirements.details)
     details = dict(new_requirements.details)
-    for name in sorted(old_details.keys() | details.keys()):
+    if any(old_details.get(name) != details.get(name) for name in CLASS_LINK_DETAILS):
+        yield translate("effects.class_changed" if new_requirements.class_booking else "effects.class_removed")
+    for name in sorted((old_details.keys() | details.keys()).difference(CLASS_LINK_DETAILS)):
         label = translate.table("request.details").get(name, "").lower() or name
         if name not in details:
             yield translate("effects.detail_removed", name=label)

@@ -1,4 +1,4 @@
-"""The guides for registrars, lecturers and students are the same in both languages, and their labels exist."""
+"""The guides for each role are the same in both languages, and their labels exist."""
 
 import re
 import tomllib
@@ -10,7 +10,7 @@ import pytest
 
 ROOT = Path(__file__).parents[2]
 SUFFIXES = {"en": ".md", "es": ".es.md"}
-LABELS_MIN = {"registrar": 21, "lecturer": 6, "student": 10}
+LABELS_MIN = {"registrar": 21, "coordinator": 10, "lecturer": 6, "student": 10}
 
 
 def texts(table: dict[str, Any]) -> Iterator[str]:

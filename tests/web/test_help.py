@@ -46,7 +46,13 @@ def addresses_in(page, selector):
 @pytest.mark.parametrize("language", HELP)
 @pytest.mark.parametrize(
     ("role", "guide"),
-    [("operator:local", "registrar"), ("faculty:1", "registrar"), ("lecturer", "lecturer"), ("student", "student")],
+    [
+        ("operator:local", "registrar"),
+        ("faculty:1", "coordinator"),
+        ("auditor:local", "coordinator"),
+        ("lecturer", "lecturer"),
+        ("student", "student"),
+    ],
 )
 def test_help_opens_the_guide_for_the_role_and_language(site, role, guide, language):
     page = first_page_of(site, role, language)
@@ -66,6 +72,13 @@ def test_guide_is_accessible_and_fits_its_window(site, check_look, role, languag
 @pytest.mark.parametrize("name", ["reference/imports.md", "reference/configuration.md", "internals/performance.md"])
 def test_wide_tables_and_commands_fit_the_window(browse, check_look, name):
     check_look(browse(f"/ayuda/{name}"), f"help-{name.partition('/')[2]}")
+
+
+def test_coordinators_guide_opens_in_the_browser(site, visit):
+    page = visit.show(first_page_of(site, "faculty:1", "en"))
+    with page.expect_navigation():
+        page.get_by_role("link", name="Help").click()
+    assert page.locator("article h2").first.inner_text().startswith("Look something up")
 
 
 def test_browser_shows_the_pictures(visit):

@@ -1,11 +1,15 @@
 """A lecturer's own classes, on the pages and in their feed. It is Monday, 24 August 2026, at 10:00."""
 
+import re
 from itertools import count
 from typing import NamedTuple
+from uuid import uuid4
 
 import pytest
 from playwright.sync_api import expect
 
+from tests.api.client import Api
+from tests.process.running_cluster import aulario
 from tests.web.client import Client
 from tests.web.requesters import COORDINATOR, TERM, ProxyClient, ask, linked_requester, open_term, proxied_site
 
@@ -159,6 +163,180 @@ def test_proposed_replacement_avoids_the_other_meetings_of_the_class(site, cours
     lecturer.click("Cancel this meeting")
     lecturer.click("Ask for a replacement")
     assert lecturer.value("Date") == expected
+
+
+def cancel_meeting(lecturer, day="2026-08-26"):
+    lecturer.goto(f"/mi-semana?fecha={day}")
+    lecturer.click(lecturer.find(f"#day-{day} a"))
+    return lecturer.click("Cancel this meeting").url
+
+
+def ask_for_replacement(lecturer, room, title="Extra session"):
+    lecturer.click("Ask for a replacement")
+    lecturer.goto(f"{lecturer.url}&aula={room}")
+    lecturer.fill("Title", title)
+    return lecturer.submit().url.partition("?")[0]
+
+
+def students_week(site, name, day="2026-08-26"):
+    site.wait_for_newest_event()
+    return site.browse(f"/horario/semana?grupo={name}&fecha={day}", language="en", signed_in=False)
+
+
+def press(page, name, role="button"):
+    with page.expect_navigation():
+        page.get_by_role(role, name=name).click()
+
+
+def test_a_replacement_with_another_title_reaches_the_coordinator_and_the_students(site, course, visit, check_look):
+    lecturer = linked_requester(site, course.account)
+    meeting_url = cancel_meeting(lecturer)
+    page = visit.show(lecturer)
+    press(page, "Ask for a replacement", "link")
+    expect(page.get_by_label(f"Make-up for {course.name}")).to_be_checked()
+    page.get_by_label("Title").fill("Extra session")
+    page.locator("#necesita").fill("")
+    page.locator("[name=aula]:not([value=Study])").first.check()
+    press(page, "Ask for this room")
+    request_url, link = page.url.partition("?")[0], f"Make-up for {course.name} · Replaces Wednesday, August 26"
+    page.goto(meeting_url)
+    expect(page.locator("#replacement")).to_contain_text("Awaiting approval")
+    expect(page.get_by_role("link", name="Ask for a replacement")).to_have_count(0)
+    assert "Someone else" in ProxyClient(site, course.colleague, meeting_url).text("#replacement")
+
+    coordinator = ProxyClient(site, COORDINATOR, "/hoy")
+    assert link in coordinator.text("#approvals")
+    coordinator.goto(request_url)
+    coordinator.select("#destino", "A-58, 40 seats")
+    coordinator.click("Approve")
+    coordinator.goto(request_url)
+    coordinator.click("Edit the booking")
+    assert "class_booking" not in coordinator.text("main") and "replaced_meeting" not in coordinator.text("main")
+    coordinator.fill("Contact", "Porter")
+    coordinator.submit()
+    coordinator.submit()
+    coordinator.goto(request_url)
+    assert coordinator.text("#class-link").startswith(link) and coordinator.texts("#details dt") == ["Contact"]
+    entry = students_week(site, course.name).find(".entry", "Extra session").text()
+    assert "Make-up class" in entry and "A-58" in entry and "Single booking" not in entry
+    for command in (("explain", "Extra session"), ("allocations",), ("room", "week", "A-58"), ("room", "list")):
+        output = site.run(*command)
+        assert link in output and "class_booking" not in output, command
+
+    page.goto(meeting_url)
+    press(page, "Replacement:", "link")
+    page.get_by_text("Cancel…").click()
+    press(page, "Cancel this meeting")
+    lecturer.goto(meeting_url)
+    lecturer.click("Ask for a replacement")
+    check_look(lecturer, "replacement-form")
+
+
+def test_each_cancelled_meeting_has_its_own_replacement_which_keeps_its_class(site, course, lecturer):
+    later_url = cancel_meeting(lecturer, "2026-08-31")
+    meeting_url = cancel_meeting(lecturer)
+    request_url = ask_for_replacement(lecturer, course.room)
+    assert ProxyClient(site, course.account, later_url).links("Ask for a replacement")
+    coordinator = ProxyClient(site, COORDINATOR, request_url)
+    coordinator.fill("#motivo", "Too soon")
+    coordinator.click("Reject")
+    assert ProxyClient(site, course.account, meeting_url).links("Ask for a replacement")
+    lecturer.reload()
+    for action in ("Ask again", "Withdraw and edit"):
+        lecturer.click(action)
+        lecturer.submit()
+        assert lecturer.text("#class-link").startswith(f"Make-up for {course.name} · Replaces"), action
+    assert not ProxyClient(site, course.account, meeting_url).links("Ask for a replacement")
+    lecturer.click("Withdraw")
+
+
+def test_a_request_can_name_only_a_class_that_its_lecturer_teaches(site, course, lecturer):
+    open_next_meeting(lecturer)
+    number = int(re.search(r"solicitud=(\d+)", lecturer.url)[1])
+    stranger = ProxyClient(site, "stranger@example.edu")
+    for text in (str(number), "1", "x"):
+        ask(stranger, course.room, "Party", clase_de=text)
+        assert "not one that you teach" in stranger.text("#class-error") and course.name not in stranger.text("main")
+
+    api = Api(site.cluster)
+
+    def put(token, faculty, **link):
+        body = {"program": "Quiz", "room": course.room, "dates": ["2026-09-11 16:00-17:00"], **link}
+        return api.call("PUT", f"/faculties/{faculty}/requests/{uuid4()}", body, token=token).json
+
+    token = api.token("requester", name="stranger@example.edu")
+    for link in ({"class_booking": number}, {"details": {"class_booking": str(number)}}):
+        assert "not one that you teach" in put(token, 1, **link)["detail"]
+    assert "ask its coordinator" in put(api.token("program:2/*"), 2, class_booking=number)["detail"]
+    token = api.token("requester", name=course.account)
+    assert "replaced_meeting must be" in put(token, 1, details={"replaced_meeting": "soon"})["detail"]
+    assert put(token, 1, class_booking=number)["status"] == "HELD"
+    lecturer.goto("/")
+    lecturer.click(lecturer.find("#bookings a", "Quiz"))
+    assert lecturer.text("#class-link") == f"Make-up for {course.name}"
+    lecturer.click("Withdraw")
+
+
+def test_an_exam_names_one_of_two_namesakes(site, course, visit):
+    path = site.cluster.directory / "namesake.csv"
+    path.write_text(f"Faculty,Course,Hours,Features\n2,{course.name},Fr 8-9,{course.room}")
+    site.run("import", path, "--term", TERM, "--yes", "--force")
+    query = f"fecha=2026-09-17&desde=16:00&hasta=17:00&titulo=Midterm&aula={course.room}&facultad=2"
+    page = visit(f"/pedir/aula?{query}&clase={course.name}", language="en")
+    expect(page.locator("#clase-error")).to_contain_text("Several classes")
+    labels = page.locator("#classes option").evaluate_all("options => options.map(option => option.value)")
+    [label] = [each for each in labels if each == f"{course.name} · {site.cluster.config.faculty_names()[2]}"]
+    page.locator("#clase").fill(label)
+    with page.expect_navigation():
+        page.locator("#clase").press("Enter")
+    expect(page.locator("#class-link")).to_have_text(f"Exam for {course.name}")
+    rows = site.rows("allocations", "--program", course.name)
+    [number] = [row["details"]["class_booking"] for row in rows if "class_booking" in row.get("details", {})]
+    assert "Fri" in site.browse(f"/solicitudes/{number}", language="en").text(".lead")
+
+    request = "request", "Oral", 1, 0, "--faculty", 2, "--term", TERM, "--when", "2026-09-18 16-17", "--class"
+    refusal = aulario(*request, 1, "--dir", site.cluster.directory)
+    assert refusal.returncode == 1 and "--class 1 is not the request number of a class" in refusal.stderr
+    site.run(*request, number, "--need", course.room)
+    assert students_week(site, course.name, "2026-09-18").count(".entry", "Oral") == 1
+
+
+def test_the_replacement_form_avoids_and_warns_of_the_lecturers_other_classes(site, course, visit):
+    import_row(site, f"Other {course.name},Tu Th Fr 8-9,{course.room},{course.account}")
+    lecturer = linked_requester(site, course.account)
+    cancel_meeting(lecturer)
+    lecturer.click("Ask for a replacement")
+    page = visit.show(lecturer)
+    assert (page.input_value("#fecha"), page.input_value("#desde")) == ("2026-08-27", "09:00")
+    expect(page.locator(".clash")).to_have_count(0)
+    page.locator("#desde").fill("08:30")
+    expect(page.locator(".clash")).to_contain_text(f"You already have Other {course.name} on Thursday, August 27")
+
+
+def test_a_cancellation_that_is_sent_twice_shows_the_same_meeting(site, course, visit):
+    lecturer = linked_requester(site, course.account)
+    open_next_meeting(lecturer)
+    page = visit.show(lecturer)
+    first_result = lecturer.click("Cancel this meeting").url
+    page.get_by_text("Cancel…").click()
+    expect(page.locator("#cancel")).to_contain_text("Only your coordinator can restore")
+    press(page, "Cancel this meeting")
+    assert page.url == first_result
+
+
+@pytest.mark.parametrize("width", [390, 1280])
+def test_large_text_keeps_the_time_apart_from_the_name(site, course, visit, width):
+    import_row(site, f"Late {course.name},Th 10:00-20:00,{course.room},late-{course.account}")
+    page = visit.show(linked_requester(site, f"late-{course.account}"))
+    page.set_viewport_size({"width": width, "height": 800})
+    gap = page.locator("#week li a").evaluate("""row => {
+        document.documentElement.style.fontSize = "200%";
+        row.firstElementChild.style.letterSpacing = ".12em";
+        const time = new Range();
+        time.selectNodeContents(row.firstElementChild);
+        return row.children[1].getBoundingClientRect().left - time.getBoundingClientRect().right;
+    }""")
+    assert gap >= 12
 
 
 def test_a_cancelled_meeting_survives_later_imports_and_a_colleagues_departure_stays_private(site, course, lecturer):

@@ -27,6 +27,7 @@ _OPTION_OF_FIELD: Final = {
     "accounts": "--account", "all_closures": "--all", "classrooms": "CLASSROOMS", "closures": "--closure",
     "details": "--detail", "first": "--from", "id": "--transaction-id", "labs": "LABS", "last": "--until",
     "needs": "--need", "program": "PROGRAM", "read_seq": "--if-unchanged-since", "wishes": "--prefer",
+    "class_booking": "--class",
 }  # fmt: skip
 """The options and arguments that are not named after their field in the use cases."""
 

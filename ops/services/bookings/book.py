@@ -20,10 +20,11 @@ from ops.services.plans import Actor, CommandPlan, Note, ReadHistory
 from ops.text.translations import Translations
 from projections.rooms.domain.catalog import LAB, Room
 from projections.rooms.domain.headcount import with_headcount
-from projections.rooms.domain.requirements import EVENTS_PROGRAM, DatedSpan, Requirements
+from projections.rooms.domain.requirements import CLASS_LINK_DETAILS, EVENTS_PROGRAM, DatedSpan, Requirements
 from projections.rooms.domain.taken_dates import Substitute
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
 lazy from nodes.rooms.configured_machine import configured_calendars
+lazy from ops.services.bookings.class_links import check_class_link
 lazy from ops.services.bookings.term_choice import choose_term
 lazy from ops.services.terms.term_dates import find_term_calendar
 lazy from ops.services.terms.years import Year
@@ -92,22 +93,24 @@ def find_spread_error(room_count: int, seats: int | None) -> str | None:
 def plan_booking(
     read_history: ReadHistory, config: ClusterConfig, actor: Actor, booking: NewBooking
 ) -> CommandPlan[ProgramRequest]:
-    """Plan a booking. Only dates need the history. Raises InvalidInput or Forbidden."""
+    """Plan a booking. Only dates and a class need the history. Raises InvalidInput or Forbidden."""
     role = actor.require_role(principals.program(booking.faculty))
-    request, notes = build_request(read_history, config, booking)
+    request, notes = build_request(read_history, config, actor, booking)
     if booking.is_event:
         request = request._replace(program=EVENTS_PROGRAM)
     return CommandPlan(request, role, notes)
 
 
 def build_request(
-    read_history: ReadHistory, config: ClusterConfig, booking: NewBooking
+    read_history: ReadHistory, config: ClusterConfig, actor: Actor, booking: NewBooking
 ) -> tuple[ProgramRequest, tuple[Note, ...]]:
     """Return the request of a booking or a hold, and notes on its times and accounts."""
     term = booking.term
     if term is None and _may_state_dates(booking):
         chosen_term = resolve_term(read_history, config, booking, config.current_term)
         term = None if chosen_term == config.current_term else chosen_term  # None leaves the choice to the primary
+    if any(name in CLASS_LINK_DETAILS for name, _ in booking.fields.details or ()):
+        check_class_link(read_history(), actor, term or config.current_term, booking.fields.details)
     request = ProgramRequest(
         booking.program, booking.classrooms, booking.labs, term, booking.id, partial=booking.partial
     )

@@ -7,6 +7,7 @@ from typing import Final
 from ops.errors import REFUSED
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.booking_editor import BookingEditor
+from ops.services.bookings.class_links import check_class_link
 from ops.services.bookings.correction_scope import CorrectionScope, InvalidCorrection
 from ops.services.bookings.fields import BookingFields
 from ops.services.bookings.restoration import restore_in_former_room
@@ -77,6 +78,7 @@ def plan_change(
     """Plan a change of the booking with this faculty and id. Raises InvalidInput or Forbidden."""
     role = actor.role_for([key[0]])
     booking = find_booking(history, key)
+    check_class_link(history, actor, booking.term.name, change.fields.details)
     notes = list[Note]()
     if change.fields.seats and booking.headcount and booking.room_count:
         notes.append(Note("amend.seats_for_each_room", {"seats": str(change.fields.seats)}))

@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.booking_editor import BookingEditor
+from ops.services.bookings.class_links import check_class_link
 from ops.services.bookings.correction_scope import CorrectionScope, InvalidCorrection
 from ops.services.bookings.corrections import CorrectionBuilder
 from ops.services.bookings.displaced_sections import moves_back_to_reopened_rooms
@@ -100,6 +101,8 @@ def plan_correction(
         actor.operator_role()
     elif not (correction.room_move or correction.swap):
         actor.role_for([amendment.faculty_id for amendment in correction.amendments])
+    for amendment in correction.amendments:
+        check_class_link(history, actor, correction.term, amendment.details)
     empty = attempt.empty_correction(correction.term, "", history.seq)
     command, problem = attempt.build(empty, correction.days, lambda: _build_command(history, actor, empty, correction))
     role = actor.role_for([each.faculty_id for each in (*command.changes, *correction.amendments)])

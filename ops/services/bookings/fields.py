@@ -1,7 +1,7 @@
 """The values of a booking that users state, for a new booking and for a change."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import InitVar, dataclass
 from typing import Any
 
 from ops.services.bookings.new_requests import validate_details
@@ -9,7 +9,7 @@ from ops.services.errors import InvalidInput, parsing, require_name
 from projections.rooms.domain.instructor_accounts import parse_accounts
 from projections.rooms.domain.limits import LABELS_ASKED_MAX
 from projections.rooms.domain.meeting_times import Hours, Weeks
-from projections.rooms.domain.requirements import Assignments, DatedSpan, NamedTexts
+from projections.rooms.domain.requirements import CLASS_BOOKING, Assignments, DatedSpan, NamedTexts
 
 
 @dataclass(kw_only=True)
@@ -17,6 +17,7 @@ class BookingFields:
     """Values with the names and types of `Requirements` and `Amendment`, or None. Raises InvalidInput.
 
     `when` is free text instead of `hours` or `dates`. The use cases parse it, because it may need the term's dates.
+    `class_booking`, the number of the class that an exam or a make-up class is for, becomes a detail.
     """
 
     seats: int | None = None
@@ -32,8 +33,11 @@ class BookingFields:
     weeks: Weeks | None = None
     dates: tuple[DatedSpan, ...] | None = None
     when: str | None = None
+    class_booking: InitVar[int | None] = None
 
-    def __post_init__(self) -> None:
+    def __post_init__(self, class_booking: int | None) -> None:
+        if class_booking is not None:
+            self.details = (*(self.details or ()), (CLASS_BOOKING, str(class_booking)))
         for field, labels in (("needs", self.needs or ()), ("wishes", self.wishes or ())):
             if len(labels) > LABELS_ASKED_MAX:
                 raise InvalidInput(field, "invalid_input.too_many_labels", {"most": LABELS_ASKED_MAX})

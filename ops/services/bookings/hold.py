@@ -27,7 +27,7 @@ def plan_hold(
     """
     faculty_id, program = booking.faculty, booking.program
     role = _role_for(actor, faculty_id)
-    request, notes = build_request(read_history, config, booking)
+    request, notes = build_request(read_history, config, actor, booking)
     if actor.owner:
         assert len(booking.rooms) == 1 and booking.term is not None, "a requester chooses a room of a term"
         reserve = build_room_request(

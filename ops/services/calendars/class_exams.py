@@ -15,12 +15,13 @@ def find_exams(chains: TermChains, chain: ClassChain, terms: Collection[str]) ->
     """Return a class's exams in `terms`, whatever their states."""
     numbers = {booking.number for booking in chain.bookings}
     courses = set().union(*map(_course_names, chain.bookings))
-    exams = {}
+    linked = (exam for term in terms for exam in chains.history.bookings_for_class(term, numbers))
+    exams = {exam.number: exam for exam in linked if not exam.owner}
     for course in courses:
         sections = _course_sections(chains, course)
         for term in terms:
             for exam, classes in sections.exams_in(term):
-                if exam.requirements.class_booking in numbers or (exam.number not in numbers and chain in classes):
+                if exam.number not in numbers and chain in classes:
                     exams[exam.number] = exam
     return list(exams.values())
 
@@ -75,16 +76,14 @@ class _CourseSections:
         return chain in self._regular
 
     def exams_in(self, term: str) -> list[tuple[Booking, set[ClassChain]]]:
-        """Return the bookings that may be the course's exams, each with its classes unless it records one."""
+        """Return the bookings that may be the course's exams and record no class, each with its classes."""
         if term not in self._exams:
             exams = self._exams[term] = []
             # The index of names does not know where the course ends in a further name such as `MATH 101 01, 02`.
             for booking in self._chains.history.candidates_by_text(term, self._course):
                 if booking.owner:  # a requester can give a booking any name
                     continue
-                if booking.requirements.class_booking:
-                    exams.append((booking, set()))
-                elif is_short_booking(booking):
+                if is_short_booking(booking) and not booking.requirements.class_booking:
                     exams.append((booking, self.classes_of_exam(booking)))
         return self._exams[term]
 

@@ -6,6 +6,7 @@ from typing import Any, Final
 from ops.services.calendars.class_chains import is_short_booking
 from ops.text.actors import person_in_words, role_in_words
 from ops.text.amendments import summarize_meetings
+from ops.text.class_links import class_link_in_words
 from ops.text.dates import booked_times_in_words, date_range_in_words, meeting_in_words, timestamp_in_words
 from ops.text.effects import effect_sentences, meeting_changes_in_words
 from ops.text.placements import placements_in_words
@@ -43,6 +44,8 @@ def describe_notice(
     has_ended = notice.kind in (notices.REJECTED, notices.EXPIRED, notices.CANCELLED)
     when, rooms = _times_and_rooms(before if has_ended else after, now, translate)
     lines = [name_with_title(after), translate("mail.when", when=when, term=after.term.name)]
+    if not is_personal and (class_link := class_link_in_words(after, translate)):
+        lines.append(class_link)
 
     is_replacement = before.row != after.row  # it may have only a part of the old booking's meetings
     if notice.kind == notices.CHANGED and not is_replacement:

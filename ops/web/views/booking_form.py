@@ -10,7 +10,7 @@ from es.name_validation import clean_text, find_name_error
 from ops.config.time_zone import today
 from ops.lists.tables.cells import split_labels
 from ops.services.bookings.book import NewBooking
-from ops.services.bookings.classes import ClassNames, find_class, is_class, is_event
+from ops.services.bookings.classes import ClassChoice, find_classes, is_class, is_event
 from ops.services.bookings.fields import BookingFields
 from ops.services.bookings.new_requests import apply_date_range, validate_details
 from ops.services.days import DayRange
@@ -42,7 +42,7 @@ from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, so
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.periods import NEVER, Times, union
 from projections.rooms.domain.requested_dates import resolve_dates, span_on_date
-from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.requirements import CLASS_BOOKING, REPLACED_MEETING, Requirements
 from projections.rooms.domain.series import Series
 from projections.rooms.domain.taken_dates import may_have_taken_dates
 from projections.rooms.domain.term_calendar import Occurrence, requested_times
@@ -53,8 +53,10 @@ from projections.rooms.queries.taken_dates import taken_meetings_by_room
 
 FIELDS: Final = (
     "titulo", "fecha", "desde", "hasta", "personas", "repetir", "ultimo", "necesita", "facultad", "contacto", "aula",
-    "aulas", "nota", "periodo", "id", "omitir", "clase", "ocupadas",
+    "aulas", "nota", "periodo", "id", "omitir", "clase", "ocupadas", "clase_de", "recupera",
 )  # fmt: skip
+"""`clase_de` is the number of the class that a booking is for; staff see it as its label in `clase`. `recupera` is the
+cancelled meeting that the booking replaces."""
 
 WEEKLY, BIWEEKLY, WORKDAYS = "semanal", "quincenal", "laborables"
 REPETITIONS: Final = WEEKLY, BIWEEKLY, WORKDAYS
@@ -88,7 +90,7 @@ class BookingForm:
         availability: Availability,
         limits: BookingLimits,
         translate: Translations,
-        classes: Mapping[str, ClassNames] = frozendict(),
+        classes: Mapping[str, ClassChoice] = frozendict(),
         last_day: date | None = None,
     ) -> None:
         assert availability.calendar is not None
@@ -119,8 +121,8 @@ class BookingForm:
         self._is_in_break = False
         self._days_skipped_for_breaks: list[date] = []
         self._omitted_days: list[date] = []
-        self._validate_text_fields()
         self._class = self._find_class(classes)
+        self._validate_text_fields()
         try:
             self._fields, self._days = self._read_times()
             self._fields.seats, self._fields.needs = self._read_attendee_count(), self._read_features()
@@ -229,7 +231,8 @@ class BookingForm:
         title = clean_text(self._form_values["titulo"])
         details = {"title": title, "contact": values["contacto"]}
         if self.limits.is_for_requester:
-            details = {"note": values["nota"]}
+            details = {"note": values["nota"], CLASS_BOOKING: values["clase_de"]}
+        details |= self._replaced_meeting_detail
         event = NewBooking(
             id=values["id"],
             faculty=self._faculty_id,
@@ -243,6 +246,19 @@ class BookingForm:
         if self.taken_choice is not None:
             event = self.taken_choice.apply_to(event, self.meetings)
         return event if self._class is None else self._class.apply_to(event)
+
+    @property
+    def class_number(self) -> str:
+        """The text of the detail CLASS_BOOKING, which may be empty."""
+        if self.limits.is_for_requester:
+            return self._form_values["clase_de"]
+        return str(self._class.number or "") if self._class else ""
+
+    @property
+    def _replaced_meeting_detail(self) -> dict[str, str]:
+        """The field is hidden, so a user could not correct a damaged link's value."""
+        detail = REPLACED_MEETING, self._form_values["recupera"]
+        return dict([detail]) if Requirements(details=(detail,)).replaced_meeting else {}
 
     @property
     def first_meeting_in_room(self) -> Occurrence:
@@ -345,14 +361,16 @@ class BookingForm:
         self.errors["aula"] = self._translate("book.wrong.no_such_room" if name else "book.wrong.no_room", room=name)
         return None
 
-    def _find_class(self, classes: Mapping[str, ClassNames]) -> ClassNames | None:
+    def _find_class(self, classes: Mapping[str, ClassChoice]) -> ClassChoice | None:
         name = clean_text(self._form_values["clase"])
         if not name or self.limits.is_for_requester:
             return None
-        found = find_class(classes, name)
-        if found is None:
-            self.errors["clase"] = self._translate("book.wrong.no_such_class", name=name)
-        return found
+        found = find_classes(classes, name)
+        if len(found) == 1:
+            return found[0]
+        key = "book.wrong.several_classes" if found else "book.wrong.no_such_class"
+        self.errors["clase"] = self._translate(key, name=name)
+        return None
 
     def _validate_text_fields(self) -> None:
         title, contact = self._form_values["titulo"], self._form_values["contacto"]
@@ -360,7 +378,8 @@ class BookingForm:
             self.errors["titulo"] = self._translate("book.wrong.title")
             return
         try:
-            validate_details([("title", title), ("contact", contact)])
+            link = {CLASS_BOOKING: self.class_number if self._class else "", **self._replaced_meeting_detail}
+            validate_details([("title", title), ("contact", contact), *link.items()])
         except ValueError:
             self.errors["contacto"] = self._translate("book.wrong.contact")
         try:
@@ -425,6 +444,8 @@ def form_values_of(booking: Booking) -> dict[str, str]:
         "aulas" if len(room_ids) > 1 else "aula": "\t".join(room_ids),
         "personas": str(booking.headcount or requirements.seats or ""),
         "necesita": ", ".join(requirements.needs),
+        "clase_de": str(requirements.class_booking or ""),
+        "recupera": dict(requirements.details).get(REPLACED_MEETING, ""),
         "repite": str(booking.number),  # stands for its note and contact, which must not be in a URL
     }
     if calendar is None or not meetings:
@@ -441,10 +462,12 @@ def form_values_of(booking: Booking) -> dict[str, str]:
 def form_values_of_meeting(booking: Booking, meeting: Occurrence) -> dict[str, str]:
     """Return the values of the form that books one more meeting, as a booking of its own."""
     day, start, end = meeting
-    values = form_values_of(booking) | {"repetir": "", "ultimo": ""}
+    values = form_values_of(booking) | {"repetir": "", "ultimo": "", "recupera": ""}
     values |= {"fecha": str(day), "desde": format_time_input(start), "hasta": format_time_input(end)}
     if booking.owner or is_event(booking):
         return values
+    if is_class(booking):
+        values["clase_de"] = str(booking.number)
     class_name = booking.name if is_class(booking) or booking.requirements.title else ""
     return values | {"clase": class_name, "titulo": booking.requirements.title or booking.name}
 

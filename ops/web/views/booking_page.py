@@ -6,6 +6,7 @@ from typing import Any
 from starlette.requests import Request
 
 from ops.config.time_zone import today
+from ops.text.class_links import class_link_in_words
 from ops.text.dates import date_in_words, meeting_in_words, meetings_in_words
 from ops.text.meeting_times import prevent_line_breaks
 from ops.text.requests import named_rooms
@@ -13,6 +14,7 @@ from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
 from ops.web.live.log_follower import LogFollower
 from ops.web.server import translations_for
+from ops.web.sessions import signed_in_user
 from ops.web.views.booking_advice import describe_room_problems
 from ops.web.views.date_fields import describe_breaks
 from ops.web.views.links import MEETING_PATH, day_url, meeting_url, url_with_query
@@ -39,6 +41,7 @@ def booking_page_context(request: Request, follower: LogFollower, booking: Booki
         "room_ids": room_ids,
         "requirements": booking.requirements,
         "headline": _request_headline(booking, room_ids, schedule, named_meeting, translate),
+        "class_link": class_link_in_words(signed_in_user(request).reader.view(booking), translate),
         "meets": meetings_in_words(schedule.when, translate),
         "lacks_room": booking.reported_state == CONFIRMED
         and (schedule.unplaced is not None or bool(booking.to_state().unseated_during(schedule.when.times))),

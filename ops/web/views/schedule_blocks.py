@@ -288,7 +288,8 @@ class BlockBuilder:
         if not self.audience.is_public and meeting.is_over_capacity:
             people = meeting.requirements.seats_on(meeting.day)
             return "problem", translate("schedule.over_capacity", people=people, seats=meeting.room.seats)
-        return "single" if meeting.is_single_date else "weekly", ""
+        is_make_up = meeting.requirements.class_booking and (meeting.owner or meeting.requirements.replaced_meeting)
+        return "single" if meeting.is_single_date else "weekly", translate("schedule.make_up") if is_make_up else ""
 
     def _change_in_words(self, meeting: ScheduledMeeting, change: MeetingChange) -> str:
         translate = self.translate

@@ -20,7 +20,7 @@ from projections.rooms.domain.meeting_times import (
     spans_of,
     week_texts,
 )
-from projections.rooms.domain.term_calendar import parse_date
+from projections.rooms.domain.term_calendar import Occurrence, parse_date
 lazy from es.machine import UnknownEvent
 
 NO_SUCH_ROOM: Final = "NO_SUCH_ROOM"
@@ -37,6 +37,12 @@ NO_WEEKS: Final = "-"
 
 CLASS_BOOKING: Final = "class_booking"
 """The detail in which an exam or a make-up class stores the number of a booking of its class."""
+
+REPLACED_MEETING: Final = "replaced_meeting"
+"""The detail in which a make-up class stores the cancelled meeting, as a `dated_span_text`."""
+
+CLASS_LINK_DETAILS: Final = CLASS_BOOKING, REPLACED_MEETING
+"""The details that people neither read nor edit as texts."""
 
 NamedTexts: TypeAlias = tuple[tuple[str, str], ...]
 """Pairs of a name and a text, sorted by name."""
@@ -213,6 +219,15 @@ class Requirements(NamedTuple):
         """The number in the detail CLASS_BOOKING, or 0. The servers only store it, so it may name no class."""
         text = dict(self.details).get(CLASS_BOOKING, "")
         return int(text) if text.isascii() and text.isdecimal() and len(text) < 16 else 0
+
+    @property
+    def replaced_meeting(self) -> Occurrence | None:
+        """The meeting in the detail REPLACED_MEETING, if that is valid."""
+        try:
+            day, start, end = parse_dated_span(dict(self.details)[REPLACED_MEETING])
+        except KeyError, ValueError:
+            return None
+        return Occurrence(parse_date(day), start, end)
 
     @property
     def further_names(self) -> tuple[str, ...]:

@@ -11,7 +11,7 @@ from projections.rooms.domain.requirements import ANY, EVENTS_PROGRAM, Requireme
 from projections.rooms.domain.term_rules import REQUESTER_ROLE, TermRules
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.columns import CONFIRMED, DENIED, KINDS, NOTE, RESULTS
-from projections.rooms.history.name_index import NameIndex
+from projections.rooms.history.name_index import NameIndex, class_index_key
 from projections.rooms.history.occupants import RoomOccupants
 from projections.rooms.history.parameter_table import ParameterTable
 from projections.rooms.history.records import (
@@ -63,6 +63,11 @@ class HistoryLookups(RoomOccupants):
         The result may contain other bookings of the term, so the caller must test each.
         """
         return [self.booking(row) for row in sorted(self._name_index.rows_by_name(self, term, names))]
+
+    def bookings_for_class(self, term: str, numbers: Collection[int]) -> list[Booking]:
+        """Return a term's bookings whose detail CLASS_BOOKING is one of these numbers, oldest first."""
+        candidates = self.candidates_by_name(term, map(class_index_key, numbers))
+        return [booking for booking in candidates if booking.requirements.class_booking in numbers]
 
     def candidates_by_text(self, term: str, text: str) -> list[Booking]:
         """Like `candidates_by_name`, for the bookings whose names and details contain every word of a search.

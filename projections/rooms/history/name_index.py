@@ -112,13 +112,20 @@ def _current_thread() -> tuple[int, int]:
     return os.getpid(), threading.get_ident()
 
 
+def class_index_key(number: int) -> str:
+    """Return the name under which the exams and make-up classes of a booking are indexed. No real name has a tab."""
+    return f"\t{number}"
+
+
 def _all_names(booking: Booking) -> list[str]:
-    """Return the sections and courses under which any version of a booking was listed."""
+    """Return the sections and courses under which any version of a booking was listed, and its class."""
     program = booking.program
     names = {program}
     for seq in (booking.number, *booking.revision_seqs):
         requirements = booking.at(seq).requirements
         names.add(section_name(program, requirements.group))
+        if requirements.class_booking:
+            names.add(class_index_key(requirements.class_booking))
         for name in requirements.further_names:
             names.update((name, name.rpartition(" ")[0]))
     return sorted(names)

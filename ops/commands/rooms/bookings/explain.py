@@ -19,6 +19,7 @@ from ops.config.time_zone import current_moment, today
 from ops.errors import USAGE, OperationError
 from ops.services.bookings.placement_fields import non_empty_fields, placement_fields
 from ops.services.listings import viewed_day
+from ops.text.class_links import details_in_words
 from ops.text.dates import date_limits_in_words, meetings_in_words
 from ops.text.formatting import format_count, format_timestamp, printable_text
 from ops.text.instructors import instructors_in_words
@@ -73,6 +74,7 @@ class ExplainedRequest(NamedTuple):
     was_confirmed: bool
     why_not: Sequence[tuple[RoomReason, str]]
     unseated: int
+    details: Mapping[str, str]
 
 
 class Explanations(NamedTuple):
@@ -274,6 +276,7 @@ def _explain_request(
     for seq in dict.fromkeys(step.seq for step in lifecycle_steps):
         if (attribution := history.attribution(seq)) is not None and attribution.name:
             people.append({"seq": seq, "name": attribution.name, "via": attribution.via})
+    booking = history.booking_by_number(lifecycle.number)
     return ExplainedRequest(
         lifecycle=lifecycle,
         reason=reason,
@@ -281,14 +284,13 @@ def _explain_request(
         shortfall=shortfall,
         schedule=schedule_of(history, lifecycle.number, today=today),
         steps=lifecycle_steps,
-        blocked_rows=blocked_room_rows(
-            history, history.booking_by_number(lifecycle.number), shortfall.blocked, translate
-        ),
+        blocked_rows=blocked_room_rows(history, booking, shortfall.blocked, translate),
         past_placements=past_placements_of(history, lifecycle.number),
         attributions=people,
-        was_confirmed=bool(history.booking_by_number(lifecycle.number).confirmed_seq),
+        was_confirmed=bool(booking.confirmed_seq),
         why_not=explain_why_not(history, lifecycle.number, other_room, translate) if other_room else (),
-        unseated=_count_unseated(history.booking_by_number(lifecycle.number)),
+        details=details_in_words(booking, tuple(lifecycle.details.items()), translate),
+        unseated=_count_unseated(booking),
     )
 
 
@@ -321,7 +323,7 @@ def _explanation_lines(explanation: ExplainedRequest) -> Iterator[str]:
         yield f"dates        {meetings_in_words(schedule.when, translate)}"
     for phrase in placements_in_words(explanation.past_placements, None, translate):
         yield f"past         {printable_text(phrase)}"
-    for name, text in lifecycle.details.items():
+    for name, text in explanation.details.items():
         yield printable_text(f"detail       {name}: {text}")
     if lifecycle.fit and (instructors := list(instructors_in_words(lifecycle.fit, schedule.when.calendar, translate))):
         yield f"accounts     {', '.join(instructors)}"

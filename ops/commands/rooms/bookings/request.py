@@ -111,6 +111,9 @@ def request(cluster: ClusterOptions, faculty_id: int | None, term: str | None, o
     If this machine has an operator's key, the request goes straight to the primary when the faculty's process cannot be
     reached, and always in a term with rules, from which operators are exempt.
 
+    With --class, an exam or a make-up class appears in the timetable of that class's students. N is the first event
+    that `aulario explain` lists for the class. This needs a log on this machine.
+
     To book the rows of a file, use `aulario import`. To amend a booking, use `aulario change`.
 
     Exit status 0 if the rooms are granted and 1 if not; 3 if the cluster was not reached, the outcome is unknown or the

@@ -10,6 +10,7 @@ import click
 from ops.commands.log.options import at_option, log_options
 from ops.commands.log.queries import listed_history
 from ops.commands.rooms.listings.closed_term_note import print_closed_term_note
+from ops.commands.rooms.listings.row_details import with_readable_details
 from ops.commands.rooms.listings.sample_room_note import print_sample_room_note
 from ops.commands.rooms.options.default_term import default_term, find_config_for_log, term_option
 from ops.commands.rooms.options.meeting_times import parse_times_option
@@ -119,7 +120,8 @@ def list_rooms(
         last_open_seq = history.terms[term_name].last_seq
         print_closed_term_note(history, term_name, f"use --at {last_open_seq} --whole-term to see who had its rooms")
         is_about_dates = whole_term or weeks_in(hours)
-        all_rows = _room_rows_for_term(history, term_name, hours, None if is_about_dates else viewed_day(history, at))
+        first_day = None if is_about_dates else viewed_day(history, at)
+        all_rows = _room_rows_for_term(history, term_name, hours, first_day, output)
     selected_rows = []
     for row in all_rows:
         if free and row["state"] != FREE:
@@ -137,7 +139,9 @@ def list_rooms(
     print_sample_room_note(cluster, history, term_name)
 
 
-def _room_rows_for_term(history: RequestHistory, term: str, hours: Hours, today: date | None) -> list[dict[str, Any]]:
+def _room_rows_for_term(
+    history: RequestHistory, term: str, hours: Hours, today: date | None, output: str
+) -> list[dict[str, Any]]:
     """Return a row for each room and booking. Without `today`, past meetings count, also those of released sections."""
     term_history = history.terms[term]
     if term_history.closed_seq is not None:
@@ -151,7 +155,7 @@ def _room_rows_for_term(history: RequestHistory, term: str, hours: Hours, today:
         uses = dict.fromkeys(use for part in state.room.parts or (state.room.id,) for use in other_terms.get(part, ()))
         notes = _closure_field(state.room, closures) | non_empty_fields(other_terms="; ".join(uses))
         for booking in _room_bookings(state.room, bookings, hours and searched) or (None,):
-            rows.append(_room_row(state) | (_occupant_fields(history, booking) if booking else {}) | notes)
+            rows.append(_room_row(state) | (_occupant_fields(history, booking, output) if booking else {}) | notes)
     return rows
 
 
@@ -235,9 +239,9 @@ def _room_row(state: RoomState) -> dict[str, Any]:
     }
 
 
-def _occupant_fields(history: RequestHistory, times: BookedTimes) -> dict[str, Any]:
+def _occupant_fields(history: RequestHistory, times: BookedTimes, output: str) -> dict[str, Any]:
     booking = history.booking_by_number(times.request)
-    return {
+    fields = {
         "faculty": booking.faculty,
         "program": booking.program,
         "transaction": booking.transaction_id,
@@ -250,6 +254,7 @@ def _occupant_fields(history: RequestHistory, times: BookedTimes) -> dict[str, A
             details=dict(booking.requirements.details),
         ),
     }
+    return with_readable_details(fields, history, booking.number, output)
 
 
 def _closure_field(room: Room, closures: Mapping[str, RoomClosure]) -> dict[str, Any]:

@@ -11,6 +11,7 @@ import click
 
 from ops.commands.log.options import LOG_DIRECTORY, at_option, log_options
 from ops.commands.log.queries import listed_history, print_note_if_renamed
+from ops.commands.rooms.listings.row_details import with_readable_details
 from ops.commands.rooms.options.default_term import default_term, find_config_for_log, term_option
 from ops.commands.rooms.options.viewed_day import whole_term_option
 from ops.commands.terminal.listing import print_compact_table
@@ -132,12 +133,13 @@ def week(
         day = on.date()
         filters_by_term = _resolve_filters_by_term(history, _terms_of_day(history, cluster, term, day), filters)
         print_note_if_renamed(history, room, next(iter(filters_by_term)))
-        rows = _day_meeting_rows(history, filters_by_term, day)
+        rows = _day_meeting_rows(history, filters_by_term, day, output)
         notes = _day_closure_notes(history, filters_by_term, filters, day)
         _print_week(rows, notes, output, ("date", "term", *COLUMNS))
         return
     term_name = default_term(cluster, history) if term is None else term
-    rows, notes = _week_rows_and_notes(history, term_name, filters, None if whole_term else viewed_day(history, at))
+    first_day = None if whole_term else viewed_day(history, at)
+    rows, notes = _week_rows_and_notes(history, term_name, filters, first_day, output)
     print_note_if_renamed(history, room, term_name)
     _print_week(rows, notes, output, COLUMNS)
 
@@ -194,7 +196,7 @@ def _build_calendar_file(
 
 
 def _week_rows_and_notes(
-    history: RequestHistory, term: str, typed_filters: TimetableFilters, today: date | None
+    history: RequestHistory, term: str, typed_filters: TimetableFilters, today: date | None, output: str
 ) -> tuple[list[dict[str, Any]], Sequence[str]]:
     """Return the rows that match the filters, and notes on breaks, closures, other terms and meetings without a room.
 
@@ -208,7 +210,7 @@ def _week_rows_and_notes(
     except UnknownName as error:
         raise OperationError(str(error), USAGE) from None
     rows = [
-        timetable_row(history, meeting, translate)
+        with_readable_details(timetable_row(history, meeting, translate), history, meeting.request, output)
         for meeting in weekly_timetable(history, term, **filters._asdict(), today=today, with_past=today is None)
     ]
     notes = term_break_notes(history.terms[term].calendar_at(history.seq), translate)
@@ -271,7 +273,7 @@ def _resolve_filters_by_term(
 
 
 def _day_meeting_rows(
-    history: RequestHistory, filters_by_term: Mapping[str, TimetableFilters], day: date
+    history: RequestHistory, filters_by_term: Mapping[str, TimetableFilters], day: date, output: str
 ) -> list[dict[str, Any]]:
     rows = []
     for term, filters in filters_by_term.items():
@@ -282,7 +284,8 @@ def _day_meeting_rows(
             section, program = meeting.section, filters.program
             is_selected = program is None or program in program_names(section.program, section.fit)
             if is_selected and (meeting.room in rooms or not (filters.room or filters.building)):
-                rows.append(dated_meeting_row(history, term, meeting, rooms.get(meeting.room or "")))
+                row = dated_meeting_row(history, term, meeting, rooms.get(meeting.room or ""))
+                rows.append(with_readable_details(row, history, section.request, output))
     return sorted(rows, key=itemgetter("start", "end"))
 
 

@@ -9,6 +9,7 @@ from operator import attrgetter, or_
 from typing import Any, Final
 
 from ops.commands.rooms.listings.closed_term_note import print_closed_term_note
+from ops.commands.rooms.listings.row_details import with_readable_details
 from ops.commands.terminal.abbreviations import abbreviate_ids
 from ops.commands.terminal.listing import print_compact_table
 from ops.commands.terminal.output import print_rows, print_table
@@ -150,7 +151,7 @@ def print_changes(
         seqs = seqs_by_request.get(booking.number, [change.changed_seq])
         step = BookingStep(booking.at(change.since_seq), booking.at(seqs[-1]))
         person = history.person(change.changed_seq)
-        fields = _descriptive_fields(change.allocation, output)
+        fields = _descriptive_fields(history, change.allocation, output)
         if output == TABLE:
             rows.append(_change_row(change, step, regrouped_classes.kinds_of(change)))
             if others := _other_authors(booking, seqs, person or change.changed_by):
@@ -228,7 +229,7 @@ def _date_and_detail_fields(
     """Return an allocation's further names, dates and details. A room's history says nothing about other rooms."""
     if allocation.requirements is None and not allocation.placements and not allocation.ended:
         return {}
-    fields = _descriptive_fields(allocation, output)
+    fields = _descriptive_fields(history, allocation, output)
     if allocation.ended:
         past_placements = past_placements_of(history, allocation.request)
         past_placements = [
@@ -258,13 +259,13 @@ def _has_dates(allocation: Allocation) -> bool:
     return bool(allocation.weeks or (allocation.requirements or ANY).schedule)
 
 
-def _descriptive_fields(allocation: Allocation, output: str) -> dict[str, Any]:
+def _descriptive_fields(history: RequestHistory, allocation: Allocation, output: str) -> dict[str, Any]:
     details = (allocation.requirements or ANY).details
     if not (allocation.also or details):
         return {}
-    return non_empty_fields(
-        also=allocation.also if output == JSON else "; ".join(allocation.also), details=dict(details)
-    )
+    also = allocation.also if output == JSON else "; ".join(allocation.also)
+    fields = non_empty_fields(also=also, details=dict(details))
+    return with_readable_details(fields, history, allocation.request, output)
 
 
 def _other_authors(booking: Booking, seqs: Sequence[int], author: str | None) -> list[str]:

@@ -42,6 +42,9 @@ request_field_options = _options(
     ),
     _list_option("--account", "accounts", "EMAIL", "An instructor's account. May be repeated."),
     click.option("--group", type=NAME, help="The section or purpose, to tell a program's requests apart."),
+    click.option(
+        "--class", "class_booking", type=click.IntRange(1), metavar="N", help="For an exam: its class's request number."
+    ),
 )
 change_field_options = _options(
     click.option("--seats", type=_SEATS, metavar="N", help="The new enrollment."),

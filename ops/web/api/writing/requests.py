@@ -80,6 +80,9 @@ class RoomRequest(Input):
     details: Details = msgspec.field(default_factory=dict)
     accounts: Accounts = msgspec.field(default_factory=list)
     group: Annotated[Name | None, Meta(description="The section.")] = None
+    class_booking: Annotated[
+        Annotated[int, Meta(ge=1)] | None, Meta(description="For an exam or a make-up class: its class's `seq`.")
+    ] = None
     hold: Annotated[bool, Meta(description="Only hold the rooms, for five minutes or until you answer.")] = False
     room: Annotated[Name | None, Meta(description="Exactly this room. A requester must name one.")] = None
     spread: Annotated[bool, Meta(description="`seats` is a total: take as many classrooms as it needs.")] = False

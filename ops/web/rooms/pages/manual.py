@@ -11,14 +11,16 @@ from starlette.requests import Request
 from starlette.responses import FileResponse, RedirectResponse, Response
 
 from ops.text.translations import LANGUAGES
+from ops.web.authentication import SignedInUser
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template
-from ops.web.sessions import is_requester, preferred_language
+from ops.web.sessions import preferred_language, signed_in_user
 from ops.web.views.manual import INDEX, Edition, list_files, page_name_for, render_page, topic_of
 from ops.web.views.schedule_blocks import Audience
 
 PATH: Final = "/ayuda"
 _REGISTRAR_GUIDE: Final = "use/registrar"
+_COORDINATOR_GUIDE: Final = "use/coordinator"
 _LECTURER_GUIDE: Final = "use/lecturer"
 _STUDENT_GUIDE: Final = "use/student"
 
@@ -28,8 +30,7 @@ def build_routes() -> Sequence[PageRoute]:
 
     async def serve(request: Request) -> Response:
         edition = _whole_manual()
-        guide = _LECTURER_GUIDE if is_requester(request) else _REGISTRAR_GUIDE
-        name = request.path_params.get("name") or guide
+        name = request.path_params.get("name") or _guide_for(signed_in_user(request))
         if name not in edition.names:
             return _redirect_to_page(request, edition, topic=name)
         if not name.endswith(".md"):
@@ -65,6 +66,12 @@ def render_student_guide(request: Request, audience: Audience) -> Response:
         index_url=None,
         here=edition.path,
     )
+
+
+def _guide_for(person: SignedInUser) -> str:
+    if person.is_requester:
+        return _LECTURER_GUIDE
+    return _REGISTRAR_GUIDE if person.operator else _COORDINATOR_GUIDE
 
 
 @cache

@@ -13,6 +13,7 @@ from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.messages import Res
 from ops.config.time_zone import today
 from ops.services.bookings.room_requests import APPROVED_NOT_MOVED, REFUSED, AnswerResult, InvalidAnswer, plan_answer
+from ops.text.class_links import class_link_in_words
 from ops.text.instructors import clashes_in_words
 from ops.text.translations import Translations
 from ops.web.actions.answers import ANSWERS_MAX, answer_requests
@@ -109,6 +110,7 @@ def pending_requests_context(request: Request, history: RequestHistory, results:
     return {
         "pending": page,
         "summarize": partial(summarize_request, translate=translate),
+        "class_link": partial(class_link_in_words, translate=translate),
         "clashes": {
             booking.number: clashes_in_words(clashes_of_booking(history, booking, today()), translate)
             for booking in page.rows

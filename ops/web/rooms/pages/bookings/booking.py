@@ -16,8 +16,10 @@ from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.messages import UNKNOWN, Res
 from ops.config.time_zone import now, today
 from ops.services.bookings.book import plan_booking
-from ops.services.bookings.classes import ClassNames, find_class, list_classes
+from ops.services.bookings.class_links import require_class, require_class_in_term
+from ops.services.bookings.classes import ClassChoice, find_classes, find_label, list_classes
 from ops.services.bookings.hold import plan_hold
+from ops.services.errors import InvalidInput, input_error_in_words
 from ops.services.terms.between_terms import YearSteps
 from ops.services.terms.time_zone import list_zone_names
 from ops.services.terms.years import Year, plan_year_opening, rooms_of_new_year
@@ -41,11 +43,13 @@ from ops.web.views.date_fields import DAY_MINUTES, parse_date_or_none, parse_min
 from ops.web.views.faculty_order import ordered_faculties
 from ops.web.views.links import BOOKING_PATH, day_url, format_time_input, meeting_url, request_url, url_with_query
 from ops.web.views.localization import refusal_detail
+from ops.web.views.replacements import own_clashes_in_words
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.commands import ACCEPTED, NOT_FREE, UNAVAILABLE, Proposal
 from projections.rooms.domain.catalog import LAB, Catalog
 from projections.rooms.domain.meeting_times import DAYS
 from projections.rooms.domain.name_matching import distinct_names
+from projections.rooms.domain.requirements import CLASS_BOOKING
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.years import first_day_in_name
 from projections.rooms.history.booking import Booking
@@ -60,7 +64,7 @@ _NUMBER_CHARS_MAX: Final = 15
 _LIST_CHARS_MAX: Final = 10_000
 _CHOSEN_LAST: Final = "titulo", "aula"
 """The fields whose absence is not reported until the form is submitted."""
-_DEPEND_ON_TERM: Final = "fecha", "ultimo", "clase", "aula"
+_DEPEND_ON_TERM: Final = "fecha", "ultimo", "clase", "clase_de", "aula"
 _SHOWN_WITH_ROOMS: Final = {"aula", "reglas"}
 _PROPOSED_UNTIL: Final = "ultimo_propuesto"
 """The last day that the form filled in. While the user leaves it alone, it follows the term of the chosen date."""
@@ -94,11 +98,11 @@ def build_routes(
         return cached_new_year(form_term.missing_year, history.seq)
 
     @lru_cache(_CACHED_MAX)
-    def cached_classes(term: str, faculty_ids: tuple[int, ...], _newest: int) -> tuple[dict[str, ClassNames], Markup]:
+    def cached_classes(term: str, faculty_ids: tuple[int, ...], _newest: int) -> tuple[dict[str, ClassChoice], Markup]:
         classes = list_classes(history, config.current_term, term, faculty_ids)
         return classes, Markup().join(Markup("<option>{}</option>").format(name) for name in classes)
 
-    def classes_for(request: Request, term: str) -> tuple[dict[str, ClassNames], Markup]:
+    def classes_for(request: Request, term: str) -> tuple[dict[str, ClassChoice], Markup]:
         """Return the classes that the user may book for, and their options, of which a term has thousands."""
         faculty_ids = () if is_requester(request) else tuple(faculties_for(request))
         return cached_classes(term, faculty_ids, history.seq)
@@ -123,11 +127,25 @@ def build_routes(
         owner = person.owner if person else ""
         return next((each for each in history.bookings_with_id(transaction_id) if owner in ("", each.owner)), None)
 
+    def find_booking(text: str) -> Booking | None:
+        number = text[:_NUMBER_CHARS_MAX]
+        return history.find_booking(int(number)) if number.isascii() and number.isdecimal() else None
+
+    def check_own_class(request: Request, number: str, term: str, form: BookingForm) -> Booking | None:
+        """Return the class for which a requester asks, if they teach it, and add any error to the form."""
+        person, own_class = signed_in_user(request), None
+        if person.is_requester and number:
+            try:
+                own_class = require_class(history, person.actor, number)
+                require_class_in_term(own_class, term)
+            except InvalidInput as error:
+                form.errors["clase_de"] = input_error_in_words(error, translations_for(request))
+        return own_class
+
     def details_to_repeat(request: Request) -> dict[str, str]:
         """Return the details of the booking that the user repeats. A requester can repeat only their own."""
         person = signed_in_user(request)
-        number = request.query_params.get("repite", "")[:_NUMBER_CHARS_MAX]
-        booking = history.find_booking(int(number)) if number.isascii() and number.isdecimal() else None
+        booking = find_booking(request.query_params.get("repite", ""))
         if booking is None or booking.owner != person.owner:
             return {}
         return dict(person.reader.details_of(booking.at(0) if booking.owner else booking))
@@ -174,6 +192,9 @@ def build_routes(
             )
         if calendar is None:
             return ask_for_dates(request, values, term)
+        classes, class_options = classes_for(request, term)
+        if not limits.is_for_requester and (linked_class := find_booking(values["clase_de"])):
+            values |= {"clase": find_label(history, classes, linked_class), "clase_de": ""}
         if not values["id"]:
             # The URL carries the transaction id, so submitting twice creates only one booking.
             values["aula"] = find_name_in_term(history, term, values["aula"])  # a link may have a former name
@@ -187,13 +208,14 @@ def build_routes(
                 request, BOOKING_PATH, _fill_default_times(values, calendar, limits) | {"id": str(uuid4())}
             )
         availability = availability_in(form_term)
-        classes, class_options = classes_for(request, term)
-        if not values["facultad"] and values["clase"] and (chosen_class := find_class(classes, values["clase"])):
-            values["facultad"] = str(chosen_class.faculty_id)
+        if not values["facultad"] and values["clase"] and len(chosen := find_classes(classes, values["clase"])) == 1:
+            values["facultad"] = str(chosen[0].faculty_id)
         faculty_id, *other_faculty_ids = _possible_faculties(values, list(faculties), availability.catalog)
         if not other_faculty_ids:
             values["facultad"] = str(faculty_id)
         booking = BookingForm(values, faculty_id, availability, limits, translate, classes, form_term.last_day)
+        own_class = check_own_class(request, values["clase_de"], term, booking)
+        owner = signed_in_user(request).owner
         errors = {
             name: message
             for name, message in booking.errors.items()
@@ -215,6 +237,8 @@ def build_routes(
             proposed_until="" if values["ultimo"] else form_term.last_day or calendar.last,
             class_options=class_options,
             booking=booking,
+            own_class=own_class,
+            clashes=own_clashes_in_words(history, owner, booking.meetings, values["id"], translate) if owner else (),
             errors=errors,
             faculties=faculties,
             repetitions=REPETITIONS,
@@ -266,6 +290,7 @@ def build_routes(
         classes, _ = classes_for(request, term)
         limits = limits_for(request, term)
         booking = BookingForm(values, faculty_id, availability, limits, translate, classes, form_term.last_day)
+        check_own_class(request, values["clase_de"], term, booking)
         # A repeated submission finds the room taken by its own booking. The servers answer it like the first.
         earlier = earlier_submission(request, values["id"])
         is_retry = bool(booking.rooms) and earlier is not None
@@ -329,6 +354,7 @@ def _changes_unchecked_values(earlier: Booking, values: Mapping[str, str], form:
     # Back may leave the private fields empty, because they are not in the address.
     typed = {"contact": clean_text(values["contacto"]), "note": clean_text(values["nota"])}
     has_other_details = any(text and text != clean_text(details.get(name, "")) for name, text in typed.items())
+    has_other_details |= form.class_number != details.get(CLASS_BOOKING, "")
     has_other_rooms = {room.id for room in form.rooms} != set(earlier.at(0).proposed_room_ids)
     return has_other_details or has_other_rooms or values["facultad"] != str(earlier.faculty_id)
 

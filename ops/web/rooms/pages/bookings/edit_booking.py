@@ -48,7 +48,7 @@ from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.meeting_times import is_weekly
 from projections.rooms.domain.origin import short_digest
-from projections.rooms.domain.requirements import display_name, section_name
+from projections.rooms.domain.requirements import CLASS_LINK_DETAILS, display_name, section_name
 from projections.rooms.queries.effects import booking_of
 
 NAME, TITLE, ENROLLMENT, FEATURES, TIMES = "nombre", "titulo", "inscritos", "necesita", "cuando"
@@ -156,7 +156,8 @@ def _time_form_url(selected: SelectedMeeting | None) -> str:
 
 def _detail_fields(booking: BookingState) -> dict[str, str]:
     """Return the name of each detail that the form offers, by field."""
-    others = (name for name, _ in booking.requirements.details if name not in _USUAL_DETAILS.values())
+    omitted = *_USUAL_DETAILS.values(), *CLASS_LINK_DETAILS
+    others = (name for name, _ in booking.requirements.details if name not in omitted)
     return _USUAL_DETAILS | {f"detalle-{short_digest(name)}": name for name in others}
 
 

@@ -61,7 +61,8 @@ from projections.rooms.domain.catalog import LAB, Room
 from projections.rooms.domain.meeting_times import DAYS
 from projections.rooms.domain.periods import NEVER, Times
 from projections.rooms.domain.placements import times_by_overlap_count
-from projections.rooms.domain.requirements import ANY
+from projections.rooms.domain.requirements import ANY, dated_span_text
+from projections.rooms.domain.series import dated_span_of
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.events import is_operator
 from projections.rooms.history.columns import CONFIRMED
@@ -316,6 +317,7 @@ def _separate_booking_url(selected: SelectedMeeting, meetings: SelectedMeetings,
     if day is None or day in meetings.calendar:
         return ""
     fields = form_values_of_meeting(selected.booking, meetings.occurrence._replace(day=day))
+    fields["recupera"] = dated_span_text(dated_span_of(meetings.occurrence))
     return url_with_query(BOOKING_PATH, fields | {"desde": values["desde"], "hasta": values["hasta"]})
 
 

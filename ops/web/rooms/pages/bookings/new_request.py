@@ -22,6 +22,7 @@ from ops.services.bookings.hold import plan_hold
 from ops.services.bookings.new_requests import apply_date_range
 from ops.services.days import DayRange
 from ops.services.imports.term_for_import import inherit_denied_row_origin
+from ops.text.class_links import details_in_words
 from ops.text.dates import requested_times_in_words
 from ops.text.placements import closures_in_words
 from ops.text.refusals import translate_refusal
@@ -50,6 +51,7 @@ from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import EVENTS_PROGRAM, NamedTexts, Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, parse_date
 from projections.rooms.domain.term_rules import REQUESTS_PROGRAM
+from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.room_status import FREE
 from projections.rooms.queries.years import is_year
@@ -94,9 +96,12 @@ def build_routes(
             return time_input._replace(problem=translate_refusal(str(error), translate) or translate("ask.wrong_days"))
         return time_input
 
-    def read_details(request: Request, values: Mapping[str, str]) -> NamedTexts:
+    def find_details_source(values: Mapping[str, str]) -> Booking | None:
         number, history = values["detalles_de"], follower.history
-        source = history.find_booking(int(number)) if number and _is_valid_count(number, history.seq) else None
+        return history.find_booking(int(number)) if number and _is_valid_count(number, history.seq) else None
+
+    def read_details(request: Request, values: Mapping[str, str]) -> NamedTexts:
+        source = find_details_source(values)
         # A copy of a lecturer's note would be visible to every faculty.
         if source is None or source.owner:
             return ()
@@ -144,12 +149,13 @@ def build_routes(
         )
         refusals = translate.table("ask.refused")
         room_map = map_builder.get_room_map(term, hours=times)
+        source = find_details_source(values)
         errors = _validate_form(values) if "revisar" in params else dict.fromkeys(FIELDS)
         return render_template(
             request,
             "rooms/ask.html",
             values=values,
-            details=read_details(request, values),
+            details=details_in_words(source, read_details(request, values), translate) if source else {},
             faculties=faculties,
             term=term,
             terms=terms,

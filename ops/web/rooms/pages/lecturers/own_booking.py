@@ -1,8 +1,6 @@
 """A booking's page for its owner or instructor, who can withdraw a request and cancel future meetings."""
 
-from calendar import FRIDAY
 from collections.abc import Sequence
-from datetime import date, timedelta
 from typing import Final
 from uuid import uuid4
 
@@ -13,7 +11,7 @@ from starlette.responses import RedirectResponse, Response
 from es.name_validation import clean_text
 from nodes.rooms import principals
 from nodes.rooms.wire.messages import Res, TermChangeReply
-from ops.config.time_zone import now, today
+from ops.config.time_zone import now
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.hold import plan_hold_answer
 from ops.services.bookings.meetings import MeetingChoice, plan_cancellation
@@ -30,21 +28,23 @@ from ops.web.sessions import signed_in_user
 from ops.web.views.booking_form import form_values_of
 from ops.web.views.booking_limits import BookingLimits
 from ops.web.views.booking_page import booking_page_context
+from ops.web.views.date_fields import DAY_MINUTES, parse_date_or_none
 from ops.web.views.links import (
     BOOKING_PATH,
     MEETING_PATH,
-    format_time_input,
     meeting_url,
     request_url,
     url_with_query,
 )
 from ops.web.views.localization import redirect_with_refusal
 from ops.web.views.own_bookings import state_key, summarize_request, timeline_entries
+from ops.web.views.replacements import find_replacement, own_clashes_in_words, replacement_form_url
 from ops.web.views.selected_meeting import require_booking_from_url
 from projections.rooms.commands import ACCEPTED, CANCELED, RELEASED
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.domain.term_rules import has_begun
+from projections.rooms.history import columns
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CONFIRMED, EXPIRED, REJECTED
 from projections.rooms.queries.personal_bookings import PersonalBooking, personal_bookings
@@ -70,10 +70,19 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
         context = booking_page_context(request, follower, booking)
         translate = translations_for(request)
         is_owner = booking.owner == person.owner
-        is_term_open = BookingLimits.of(history, booking.term.name, person.role, now()).is_term_open
+        limits = BookingLimits.of(history, booking.term.name, person.role, now())
         cancelled = None if context.get("moved_to") else context.get("former_meeting")
         teaches_some = not is_owner and booking.requirements.assignments and booking.own_meetings()
-        may_replace = is_term_open and cancelled and booking.is_own(cancelled)
+        replacement, replacement_url = None, ""
+        if cancelled and booking.is_own(cancelled):
+            replacement = find_replacement(history, booking, cancelled)
+            if replacement is None and limits.is_term_open:
+                replacement_url = replacement_form_url(history, booking, cancelled, limits)
+        if booking.is_pending_request:
+            meetings = booking.own_meetings()
+            context["problems"] += own_clashes_in_words(
+                history, person.owner, meetings, booking.transaction_id, translate
+            )
         return render_template(
             request,
             "rooms/own_booking.html",
@@ -85,8 +94,9 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
             note=dict(person.reader.details_of(booking.at(0))).get("note"),
             timeline=timeline_entries(history, booking, person.reader, translate),
             ask_again=_filled_form_url(booking) if is_owner and booking.state in (REJECTED, EXPIRED) else "",
-            replacement_url=_replacement_form_url(booking, cancelled) if cancelled and may_replace else "",
-            may_cancel=is_owner or is_term_open,
+            replacement=replacement and summarize_request(replacement, translate),
+            replacement_url=replacement_url,
+            may_cancel=is_owner or limits.is_term_open,
             future_meetings=_future_meetings(booking),
             meeting_key=_meeting_key,
             all_meetings=ALL_MEETINGS,
@@ -125,7 +135,7 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
             command = plan_cancellation(history, actor, MeetingChoice(booking.number, day, start), attempt).command
             url = meeting_url(booking.number, day, start)
         else:
-            return RedirectResponse(f"{url}?rechazo=NO_FUTURE_MEETING", 303)
+            return RedirectResponse(_url_without_future_meeting(booking, key), 303)
         action = PageAction(request, "cancelled meetings", transaction=booking.transaction_id)
         reply = await action.send(sender, command_to_request(command), principals.REQUESTER)
         if isinstance(reply, TermChangeReply) or (isinstance(reply, Res) and reply.code == RELEASED):
@@ -141,29 +151,17 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
     ]
 
 
-def _replacement_day(booking: PersonalBooking, cancelled: Occurrence) -> date:
-    """Return the next working day, preferably one on which the class does not already meet at that time."""
-    start = max(cancelled.day, today())
-    week = [start + timedelta(days) for days in range(1, 8)]
-    working_days = [day for day in week if day.weekday() <= FRIDAY]
-    meetings = booking.own_meetings()
-    busy_days = {meeting.day for meeting in meetings if meeting.start < cancelled.end and cancelled.start < meeting.end}
-    return next((day for day in working_days if day not in busy_days), working_days[0])
-
-
-def _replacement_form_url(booking: PersonalBooking, cancelled: Occurrence) -> str:
-    """Return the URL of the request form for a meeting like a cancelled one."""
-    values = {
-        "titulo": booking.name,
-        "periodo": booking.term.name,
-        "facultad": str(booking.faculty_id),
-        "fecha": str(_replacement_day(booking, cancelled)),
-        "desde": format_time_input(cancelled.start),
-        "hasta": format_time_input(cancelled.end),
-        "personas": str(booking.requirements.seats or ""),
-        "necesita": ", ".join(booking.requirements.needs),
-    }
-    return url_with_query(BOOKING_PATH, values)
+def _url_without_future_meeting(booking: PersonalBooking, key: str) -> str:
+    """Return the page to show if there is nothing to cancel. A form that is sent twice gets its first result."""
+    day_text, _, start = key.partition("/")
+    day = parse_date_or_none(day_text)
+    if day is None or not (start.isascii() and start.isdecimal() and len(start) <= 4 and int(start) < DAY_MINUTES):
+        is_repeated = key == ALL_MEETINGS and booking.reported_state == columns.RELEASED
+        return request_url(booking.number) + ("" if is_repeated else "?rechazo=NO_FUTURE_MEETING")
+    # The booking's own page would select its next meeting, and so invite the lecturer to cancel that too.
+    url = meeting_url(booking.number, day, int(start))
+    takes_place = key in map(_meeting_key, booking.own_meetings())
+    return f"{url}&rechazo=NO_FUTURE_MEETING" if takes_place else url
 
 
 def _filled_form_url(booking: Booking) -> str:

@@ -5,10 +5,12 @@ from html import unescape
 
 import pytest
 
+from nodes.rooms import principals
 from ops.cluster.sign_in_codes import create_sign_in_code
 from ops.config.directory import config_in_force
 from ops.config.time_zone import now
 from ops.services.bookings.book import build_request
+from ops.services.plans import Actor
 from ops.text.translations import get_translations
 from ops.web.authentication import UserSessions
 from ops.web.views.booking_form import FIELDS, BookingForm
@@ -98,7 +100,8 @@ def test_form_books_the_chosen_room_on_the_dates_that_it_shows(campus, cluster, 
         values | {"id": "event"}, 1, availability, BookingLimits(None, FACULTY_ROLE, now()), get_translations("en")
     )
     assert not form.errors
-    request, _ = build_request(lambda: history, config_in_force(cluster), form.to_booking(TERM))
+    actor = Actor.with_key(principals.program(1))
+    request, _ = build_request(lambda: history, config_in_force(cluster), actor, form.to_booking(TERM))
     options = {"fit": request.fit, "planned": request.planned, "planned_only": request.planned_only}
     campus.reserve("event", request.classrooms, request.labs, term=TERM, accept=True, **options)
     assert campus.meetings("event") == [f"{day} 23:00 A3" for day in days]
