@@ -5,11 +5,12 @@ A file of sections differs in that its rows have meeting times.
 
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
-from functools import cache, lru_cache, partial, reduce
+from functools import cache, partial, reduce
 from itertools import islice, permutations
 from typing import Final, NamedTuple
 
 from es.name_validation import clean_text, find_name_error
+from es.text_cache import text_cache
 from ops.lists.faculty_lookup import FacultyResolver
 from ops.lists.files.diagnostics import Diagnostics
 from ops.lists.files.tables import Row
@@ -161,7 +162,7 @@ def is_course_code_title(title: str) -> bool:
 _REORDERED_COLUMNS_MAX: Final = 4
 """Every order of a name's columns is tried, so their number must be small."""
 
-_clean_name_part: Final = lru_cache(maxsize=4_096)(clean_text)
+_clean_name_part: Final = text_cache(clean_text)
 
 
 class ParsedRequestRow(NamedTuple):

@@ -6,7 +6,7 @@ The most common languages have built-in day names, so that most files and typed 
 import pickle
 import re
 from collections.abc import Iterable, Mapping, Sequence
-from functools import cache, lru_cache
+from functools import cache
 from itertools import groupby
 from typing import Any, Final, NamedTuple
 from unicodedata import category, normalize
@@ -14,6 +14,7 @@ from unicodedata import category, normalize
 lazy from babel.localedata import resolve_locale_filename
 
 from es.name_validation import fold_for_search
+from es.text_cache import text_cache
 
 BUILT_IN_DAYS: Final = {
     "en": "monday mon mo,tuesday tues tue tu,wednesday weds wed we,thursday thurs thur thu th,friday fri fr,"
@@ -51,7 +52,7 @@ def fold_case(text: str) -> str:
     return " ".join(normalize("NFKC", text).casefold().translate(_IGNORED).split())
 
 
-@lru_cache(maxsize=1_024)
+@text_cache
 def split_words(text: str) -> Sequence[str]:
     """Return the words and dashes in `text`. Unlike in a regular expression, words include Indic vowel signs."""
     runs = groupby(text, lambda char: "-" if char == "-" else category(char)[0] in "LM")

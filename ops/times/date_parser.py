@@ -5,9 +5,9 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from datetime import date, timedelta
-from functools import lru_cache
 from typing import Final
 
+from es.text_cache import text_cache
 from ops.times.calendar_names import fold_case, load_all_languages, split_words
 from ops.times.weekdays import TimeParseError
 
@@ -64,7 +64,7 @@ def split_date_and_time(cell: str) -> tuple[str, str]:
     return (match[1], match[2]) if is_date else (cell, "")
 
 
-@lru_cache(maxsize=4_096)
+@text_cache
 def split_date_range(cell: str) -> Sequence[str]:
     """Split `13/10/2026 - 05/11/2026` into its first and last day. Any other cell is returned alone."""
     if len(cell) <= _RANGE_CHARS_MAX:

@@ -5,11 +5,11 @@ Examples: `LMi 8-10`, `M-F`, `Mon,Wed 1:00 PM - 2:15 PM`, `Segunda e quarta 19h 
 
 import re
 from collections.abc import Collection, Iterable, Sequence
-from functools import lru_cache
 from itertools import compress
 from typing import Final
 
 from es.name_validation import fold_for_search
+from es.text_cache import text_cache
 from ops.times.calendar_names import BUILT_IN_DAYS, fold_case
 from ops.times.weekdays import FRIDAY, TimeParseError, WeekdayParser, languages_of_titles
 from projections.rooms.domain.limits import MEETINGS_MAX
@@ -248,7 +248,7 @@ def starts_with_time(cell: str) -> bool:
     return mentions_time(cell[:4]) and _RANGE.match(_normalize(cell)) is not None
 
 
-@lru_cache(maxsize=4_096)
+@text_cache
 def words_after_times(cell: str) -> Sequence[str]:
     """Return the words that follow a cell's last time range, such as the `L` that marks a lab in `8-10 L`."""
     *ranges, rest = _RANGE.split(_normalize(cell))
@@ -266,7 +266,7 @@ def mentions_time(text: str) -> bool:
     return _DIGIT.search(text) is not None or _NOON_WORD.search(text) is not None
 
 
-@lru_cache(maxsize=4_096)
+@text_cache
 def parse_start_without_end(text: str) -> int | None:
     """Return the minutes since midnight of a start that has no end, such as `Mo 9:00`, or None for any other text."""
     match = _START.fullmatch(_normalize(text))

@@ -2,11 +2,11 @@
 
 import re
 from contextlib import suppress
-from functools import lru_cache
 from itertools import pairwise
 from typing import Final, NamedTuple
 
 from es.name_validation import fold_for_search
+from es.text_cache import text_cache
 from ops.times.weekdays import TimeParseError
 from projections.rooms.domain.limits import WEEKS_MAX
 from projections.rooms.domain.meeting_times import Weeks, week_mask
@@ -40,7 +40,7 @@ def names_calendar_weeks(text: str) -> bool:
     return _CALENDAR_WORDS.search(fold_for_search(text)) is not None
 
 
-@lru_cache(maxsize=4_096)
+@text_cache
 def parse_week_numbers(cell: str) -> WeekNumbers:
     """Parse weeks such as `1-7`, `1,3,5`, `Semanas 1 a 7 y 9` or `KW 49-5`, or raise `TimeParseError`."""
     text, calendar_word_count = _CALENDAR_WORDS.subn("", _DASHES.sub("-", fold_for_search(cell)))

@@ -9,11 +9,13 @@ import fcntl
 import resource
 import socket
 import ssl
+import sys
 import termios
 from asyncio.sslproto import SSLProtocol
 from collections import OrderedDict
 from collections.abc import Callable
 from contextlib import suppress
+from http import HTTPStatus
 from typing import Any, Final
 
 from uvicorn.protocols.http.h11_impl import H11Protocol
@@ -21,11 +23,15 @@ from uvicorn.protocols.websockets.websockets_sansio_impl import WebSocketsSansIO
 
 from es.file_descriptors import RESERVED, available_descriptors
 from ops.web.render_throttle import RenderThrottle
+from ops.web.request_limits import ADDRESS_BYTES_MAX
 
 CONNECTIONS_MAX: Final = 4_000
 REQUEST_WITHIN_S: Final = 30
 BYTES_PER_EXTRA_S: Final = 1_000
 """An upload may take longer than `REQUEST_WITHIN_S` if it keeps up this rate."""
+
+HEAD_BYTES_MAX: Final = ADDRESS_BYTES_MAX + 16_000
+"""The limit for an address and its headers together, above which the request is not even parsed."""
 
 _UNREAD_RESPONSE_MS: Final = 60_000
 _BACKLOG: Final = 2_048
@@ -69,6 +75,12 @@ class _HttpConnection(H11Protocol):
         self.on_activity()
         self.request_deadline_s = None
         super().on_response_complete()
+
+    def send_400_response(self, msg: str) -> None:
+        # uvicorn calls this while it handles h11's error, and has one message for all causes.
+        if getattr(sys.exception(), "error_status_hint", None) == HTTPStatus.REQUEST_HEADER_FIELDS_TOO_LARGE:
+            msg = f"the address and headers are longer than {HEAD_BYTES_MAX:,} bytes; shorten them"
+        super().send_400_response(msg)
 
     def handle_websocket_upgrade(self, event: Any) -> None:
         self._is_websocket = True

@@ -6,7 +6,6 @@ Technical details are shown only to operators.
 import logging
 from typing import Any, Final
 
-from starlette.datastructures import URL
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
@@ -17,7 +16,8 @@ from ops.errors import OperationError
 from ops.services.errors import Forbidden, InvalidInput, input_error_in_words
 from ops.web.live.log_follower import LocalServerStopped
 from ops.web.outages import Outage
-from ops.web.sessions import Page, has_started_change, path_and_query, safe_redirect_target, translations_for
+from ops.web.request_limits import OverlongPart
+from ops.web.sessions import Page, address_to_return_to, has_started_change, safe_redirect_target, translations_for
 
 _STATUSES_WITH_TEXT: Final = (403, 404, 405, 413, 500, 503)
 
@@ -38,6 +38,10 @@ class ErrorPages:
         response = self._render_page(request, 503, sentence, may_have_changed=outage.has_begun, detail=outage.reason)
         response.headers.update(outage.headers(request.method))
         return response
+
+    def render_overlong(self, request: Request, part: OverlongPart) -> Response:
+        sentence = translations_for(request)(f"refusal.too_long.{part.kind}", name=part.name, limit=part.limit)
+        return self._render_page(request, part.status, sentence, may_have_changed=False)
 
     async def _render_exception(self, request: Request, error: Exception) -> Response:
         translate = translations_for(request)
@@ -70,8 +74,6 @@ class ErrorPages:
         title = translate(f"refusal.{status if status in _STATUSES_WITH_TEXT else 400}")
         is_form = request.method == "POST"
         advice_key = _advice_key(status, is_form=is_form, may_have_changed=may_have_changed)
-        # The address of a form may accept only POST, so links lead to the page that had the form.
-        url = URL(request.headers.get("referer", "/")) if is_form else request.url
         return self._render(
             request,
             status,
@@ -81,7 +83,7 @@ class ErrorPages:
             detail=translate.for_operators(detail),
             is_form=is_form,
             is_failure=status >= 500,
-            here=safe_redirect_target(path_and_query(url)),
+            here=safe_redirect_target(address_to_return_to(request)),
         )
 
 

@@ -117,7 +117,8 @@ class LiveUpdateHub:
     async def frames_after(self, cursor: str) -> AsyncGenerator[str]:
         """Yield the frames after cursor `cursor` as they are emitted, until the hub is closed. Raises UpdatesMissed."""
         run_id, _, number = cursor.partition("-")
-        if run_id != self._run_id or not number.isdecimal() or int(number) > self._next_frame_number:
+        is_number = number.isdecimal() and len(number) <= len(str(self._next_frame_number))
+        if run_id != self._run_id or not is_number or int(number) > self._next_frame_number:
             raise UpdatesMissed
         next_frame = int(number)
         self._open_page_count += 1

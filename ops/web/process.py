@@ -24,7 +24,7 @@ from ops.config.directory import is_cluster_directory, is_run_by_up, write_runni
 from ops.config.settings_watcher import SettingsWatcher
 from ops.web.api import app as api
 from ops.web.authentication import UserSessions
-from ops.web.connections import HttpConnectionLimiter, WebSocketConnection
+from ops.web.connections import HEAD_BYTES_MAX, HttpConnectionLimiter, WebSocketConnection
 from ops.web.https import HttpsListener
 from ops.web.live.grant_log import FollowedGrantLog
 from ops.web.live.log_follower import LogFollower
@@ -214,6 +214,7 @@ def serve(
         access_log=False,
         server_header=False,
         proxy_headers=False,
+        h11_max_incomplete_event_size=HEAD_BYTES_MAX,
         ws=WebSocketConnection,
         ws_per_message_deflate=False,
         ws_max_size=MESSAGE_BYTES_MAX,

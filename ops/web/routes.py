@@ -4,6 +4,7 @@ from collections.abc import Callable, Sequence
 from enum import Enum, auto
 from typing import Any
 
+from starlette.convertors import IntegerConvertor, register_url_convertor
 from starlette.exceptions import HTTPException
 from starlette.requests import HTTPConnection
 from starlette.routing import Route, WebSocketRoute
@@ -11,6 +12,15 @@ from starlette.types import Receive, Scope, Send
 from starlette.websockets import WebSocketClose
 
 from ops.web.authentication import SignedInUser
+
+
+class _BoundedIntegerConvertor(IntegerConvertor):
+    """A longer number names no booking or event, so it gets a 404. `int` would fail on thousands of digits."""
+
+    regex = "[0-9]{1,15}"
+
+
+register_url_convertor("int", _BoundedIntegerConvertor())
 
 
 class Access(Enum):

@@ -91,6 +91,8 @@ class _SecurityMiddleware:
             await self._app(scope, receive, send)
             return
 
+        # Starlette splits every address with this function, whose cache would keep 128 of them at any length.
+        urlsplit.cache_clear()  # type: ignore[attr-defined]
         if scope["type"] == "http" and is_from_proxy(scope):
             receive, send = _discard_unread_body(receive, send)
 

@@ -40,6 +40,7 @@ from ops.web.forked_workers import ForkedWorkerPool
 from ops.web.grant_forwarding import forward_grants_to_primary
 from ops.web.live_updates import Freshness, LiveUpdateHub, UpdatesMissed, freshness_to_dict
 from ops.web.render_throttle import RenderThrottle
+from ops.web.request_limits import RequestLimitMiddleware
 from ops.web.requester_routes import RequesterRoutes
 from ops.web.routes import Access, PageRoute, StreamRoute, check_access_declared
 from ops.web.security_middleware import add_security_middleware, is_api_call
@@ -174,6 +175,7 @@ def build_asgi_app(
             _mount_static_files("/static", HERE),
         ],
         middleware=[
+            Middleware(RequestLimitMiddleware, error_pages.render_overlong),
             Middleware(LoginRequiredMiddleware, people, error_pages.render_outage, exempt_prefixes),
             Middleware(SharedRefreshMiddleware, hub=site.hub, exempt_prefixes=exempt_prefixes),
         ],

@@ -131,6 +131,16 @@ def path_and_query(url: URL) -> str:
     return f"{url.path}?{url.query}" if url.query else url.path
 
 
+def address_to_return_to(connection: HTTPConnection) -> str:
+    """Return the path and query of a page. A form's address may accept only POST, so use the page that had the form."""
+    if connection.scope["method"] != "POST":
+        return path_and_query(connection.url)
+    try:
+        return path_and_query(URL(connection.headers.get("referer", "/")))
+    except ValueError:
+        return "/"
+
+
 def safe_redirect_target(path: str, bytes_max: int = _REDIRECT_BYTES_MAX) -> str:
     """Return `path` if it is a local redirect target, or else `/`. `//host` and `/\\host` would leave this site."""
     is_local = path.startswith("/") and path[1:2] not in ("/", "\\") and path.isprintable()

@@ -231,7 +231,7 @@ def test_user_name_with_an_accent_is_recognized(visitor: Browser, proxy: Address
 
 def test_proxy_allows_uploads_and_urls_up_to_the_web_servers_limits(visitor: Browser) -> None:
     page = visit(visitor, f"https://{HOST}", "ana@example.edu")
-    page.goto(f"/periodos?x={'x' * 40_000}")
+    page.goto("/periodos?" + f"x={'x' * 10_000}&" * 4)
     page.get_by_role("button", name="English").click()
     expect(page.locator("html")).to_have_attribute("lang", "en")
     assert page.evaluate(SEND_LIST, 30_000) == [200, "400 rooms for term 2031-1"]
@@ -259,8 +259,10 @@ def test_response_to_the_public_language_form_fits_the_proxys_buffer(
 
 
 def test_redirect_that_exceeds_the_proxys_buffer_is_refused(proxy: Addresses) -> None:
-    """The redirect to the sign-in page quotes the address, which triples its length."""
-    response, body = get(proxy.service, "/aulas?" + "=" * 30_000, {"Cookie": "known=yes"})
+    """The redirect to the path without a slash quotes the address, which triples its length."""
+    response, body = get(
+        proxy.service, "/aulas/?" + f"x={'<' * 10_000}&" * 3, {"Cookie": "known=yes; name=ana@example.edu"}
+    )
     assert (response.status, body) == (414, b"the address is too long; go back and shorten it")
 
 

@@ -3,8 +3,8 @@
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from functools import lru_cache
 
+from es.text_cache import text_cache
 from ops.diagnostic import Diagnostic
 from ops.lists.answers.meanings import (
     CLASSROOM,
@@ -148,7 +148,7 @@ def _replace_values(cell: str, texts: dict[str, str]) -> str:
     return texts[cell] if cell in texts else WORD.sub(lambda word: texts.get(word[0], word[0]), cell)
 
 
-@lru_cache(maxsize=256)
+@text_cache
 def _parse_week_limit(text: str) -> int:
     try:
         return parse_weeks(text)

@@ -7,11 +7,12 @@ A room does not link sections that name different instructors, unless they alrea
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import lru_cache, partial
+from functools import partial
 from itertools import batched, combinations, product
 from operator import attrgetter
 from typing import Final, NamedTuple
 
+from es.text_cache import text_cache
 from ops.lists.ambiguous_columns import is_place_title
 from ops.lists.courses.extra_columns import detect_extra_columns
 from ops.lists.courses.named_instructors import NamedInstructors
@@ -180,7 +181,7 @@ def _section_name(section: ImportedSection) -> str:
     return section_name(section.parsed_row.program, section.requirements.group)
 
 
-@lru_cache(maxsize=4_096)
+@text_cache
 def _match_key(text: str) -> str:
     return " ".join(words_in(normalize_name(text)))
 

@@ -1,10 +1,10 @@
 """Read a request's details, such as its title and instructor, from the columns of its rows."""
 
 from collections.abc import Mapping, Sequence
-from functools import lru_cache
 from typing import Final
 
 from es.name_validation import TEXT_CHARS_MAX, clean_text
+from es.text_cache import text_cache
 from ops.lists.courses.extra_columns import extra_field_for_title
 from ops.lists.files.diagnostics import Diagnostics, RowLocation
 from ops.lists.files.tables import Row
@@ -65,7 +65,7 @@ def _detail_name(table: DetectedTable, index: int) -> str:
     return clean_detail_text(title)[:TEXT_CHARS_MAX].strip() or str(index + 1)
 
 
-@lru_cache(maxsize=4_096)
+@text_cache
 def clean_detail_text(cell: str) -> str:
     """Return a cell's clean text, or an empty string if it has no value."""
     return "" if is_placeholder(cell) or detect_spreadsheet_conversion(cell) == "error" else clean_text(cell)

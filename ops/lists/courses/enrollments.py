@@ -2,10 +2,10 @@
 
 import re
 from collections.abc import Sequence
-from functools import lru_cache
 from statistics import median
 from typing import Final
 
+from es.text_cache import text_cache
 from ops.lists.ambiguous_columns import id_columns
 from ops.lists.courses.extra_columns import ENROLLMENT_WORDS, LIMIT_WORDS
 from ops.lists.files.diagnostics import Diagnostics
@@ -99,7 +99,7 @@ def _is_enrollment_limit_title(title_words: set[str]) -> bool:
     return bool(title_words & (LIMIT_WORDS | word_set(SEATS_WORDS)))
 
 
-@lru_cache(maxsize=4_096)
+@text_cache
 def _parse_seat_count(cell: str) -> int | None:
     number = parse_whole_number(cell)
     if number is None and _GROUPED.fullmatch(cell):

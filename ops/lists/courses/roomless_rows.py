@@ -3,9 +3,9 @@
 import re
 from collections.abc import Sequence
 from dataclasses import replace
-from functools import lru_cache
 from typing import Final
 
+from es.text_cache import text_cache
 from ops.diagnostic import Diagnostic
 from ops.lists.ambiguous_columns import is_building_title, is_place_title, is_room_title
 from ops.lists.courses.named_rooms import RoomFinder
@@ -164,7 +164,7 @@ def _without_remark(cell: str) -> str:
     return text if len(remark.split()) > 2 else cell
 
 
-@lru_cache(maxsize=4_096)
+@text_cache
 def _normalized_words(cell: str) -> str:
     """Return a cell's words without case, accents and punctuation."""
     return " ".join(words_in(normalize_name(cell)))

@@ -1,10 +1,10 @@
 """Parse cell values, and normalize text for comparison without case or accents."""
 
 import re
-from functools import lru_cache
 from typing import Final
 
 from es.name_validation import TEXT_CHARS_MAX, clean_text
+from es.text_cache import text_cache
 from ops.times.calendar_names import fold_case, load_all_languages
 from ops.words import word_set
 from projections.rooms.domain.name_matching import normalize_name
@@ -19,7 +19,7 @@ _ERROR: Final = re.compile(r"#(?:N/[ADB]|NV|¡?[^\W\d_]{3,}(?:/0)?!|¿?[^\W\d_]{
 """Spreadsheet errors in a CSV file, in any language: `#N/A`, `#¡VALOR!`, `#NAME?`, `#DIV/0!`, `####`, `Err:502`."""
 
 
-@lru_cache(maxsize=4_096)
+@text_cache
 def value_key(value: str) -> str:
     """Return the form in which values and the names of columns are compared and kept."""
     return normalize_name(clean_text(value))[:TEXT_CHARS_MAX].strip()
@@ -56,7 +56,7 @@ def parse_whole_number(text: str) -> int | None:
     return None if number is None else int(number[1])
 
 
-@lru_cache(maxsize=4_096)
+@text_cache
 def detect_spreadsheet_conversion(text: str) -> str | None:
     """Detect text that a spreadsheet probably converted automatically.
 

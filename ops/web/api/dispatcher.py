@@ -24,12 +24,14 @@ from ops.web.api.problems import (
     ApiError,
     forbidden_error,
     input_error,
+    too_long_error,
     unauthorized_error,
     unavailable_error,
 )
 from ops.web.api.validation import parse_body, parse_parameters
 from ops.web.conditional_requests import matches_etag, revalidation_headers
 from ops.web.live.log_follower import LocalServerStopped
+from ops.web.request_limits import find_overlong_part
 from ops.web.security_middleware import API_PATH, BODY_BYTES_MAX
 from projections.rooms.directory.grants import TOKEN
 
@@ -69,7 +71,10 @@ class Dispatcher:
 
     async def _respond(self, request: Request) -> Response:
         method, path, query = request.method, request.scope["raw_path"], request.scope["query_string"]
-        endpoint, _ = self._cached_find_route(method, path)
+        if (part := find_overlong_part(request.scope)) is not None:
+            raise too_long_error(part)
+        is_short = len(path) + len(query) <= _CACHED_URL_BYTES_MAX
+        endpoint, _ = self._cached_find_route(method, path) if is_short else self._find_route(method, path)
         request.scope["route"] = endpoint  # labels the response time
         arguments: dict[str, Any] = {}
         if not endpoint.is_public:
@@ -78,9 +83,7 @@ class Dispatcher:
                 raise forbidden_error("a requester's token may only make, list and cancel its own requests")
             if arguments["call"].is_visitor and not endpoint.allows_visitors:
                 raise forbidden_error("a visitor's token may only read /day, /rooms and /meetings; use another token")
-        parse = (
-            self._cached_parse_parameters if len(path) + len(query) <= _CACHED_URL_BYTES_MAX else self._parse_parameters
-        )
+        parse = self._cached_parse_parameters if is_short else self._parse_parameters
         if (parameters := parse(method, path, query)) is not None:
             arguments["parameters"] = parameters
         content = await _read_body(request, is_authenticated=not endpoint.is_public)
@@ -105,13 +108,13 @@ class Dispatcher:
         if error.problem.status == 503 and shortage and shortage not in error.problem.detail:
             error.problem.detail = f"{shortage}; {error.problem.detail}"
         if error.problem.status == 503 and wants_event_stream(request):
-            endpoint, _ = self._cached_find_route(request.method, request.scope["raw_path"])
+            endpoint, _ = self._find_route(request.method, request.scope["raw_path"])
             if EVENT_STREAM in endpoint.media_types:
                 return error.to_reconnect_response()
         return error.to_response()
 
     def _parse_parameters(self, method: str, raw_path: bytes, query: bytes) -> Input | None:
-        return parse_parameters(*self._cached_find_route(method, raw_path), query)
+        return parse_parameters(*self._find_route(method, raw_path), query)
 
     def _find_route(self, method: str, raw_path: bytes) -> tuple[Endpoint, dict[str, str]]:
         # Split before decoding, because a term or id may contain an encoded slash.

@@ -8,6 +8,7 @@ import msgspec
 
 from ops.web.api import problems
 from ops.web.api.endpoints import FILE_MEDIA_TYPES, Endpoint
+from ops.web.request_limits import PARAMETER_CHARS_MAX
 from ops.web.security_middleware import API_PATH, BODY_BYTES_MAX
 
 Schema = dict[str, Any]
@@ -20,7 +21,9 @@ _ERRORS: Final = {
     404: "Unknown term, faculty, room, building, program or request.",
     409: "The call conflicts with the current state; see `code` and `detail`.",
     413: f"The body is larger than {BODY_BYTES_MAX:,} bytes.",
+    414: f"The address is too long, or a parameter has more than {PARAMETER_CHARS_MAX:,} characters.",
     422: "Invalid input; `field` names it.",
+    431: f"A header has more than {PARAMETER_CHARS_MAX:,} characters.",
     500: "The operation failed, and retrying does not help.",
     503: "The outcome is not known yet, or the cluster is busy. Send the same request again.",
 }
@@ -94,7 +97,7 @@ def _response_schemas(endpoint: Endpoint, schemas: Mapping[Any, Schema]) -> Sche
     responses: Schema = {"200": {"description": "Success.", "content": content}}
     if endpoint.method == "GET":
         responses["304"] = {"description": "The response still has the ETag given in If-None-Match."}
-    statuses = {413, 422, *endpoint.errors, *(() if endpoint.is_public else (401, 403, 500, 503))}
+    statuses = {413, 414, 422, 431, *endpoint.errors, *(() if endpoint.is_public else (401, 403, 500, 503))}
     problem = {problems.MEDIA_TYPE: {"schema": schemas[problems.Problem]}}
     for status in sorted(statuses):
         responses[str(status)] = {"description": _ERRORS[status], "content": problem}

@@ -10,6 +10,7 @@ from starlette.responses import Response
 
 from ops.services.errors import InvalidInput, NotFound
 from ops.web.outages import RETRY_AFTER_S
+from ops.web.request_limits import OverlongPart
 
 MEDIA_TYPE: Final = "application/problem+json"
 EVENT_STREAM: Final = "text/event-stream"
@@ -75,6 +76,12 @@ def input_error(error: InvalidInput, prefix: str = "") -> ApiError:
 def not_found_error(field: str, name: object) -> ApiError:
     """Return the error for an unknown term, faculty, room, building, program or request."""
     return ApiError(404, f"there is no {field} {name}", field=field)
+
+
+def too_long_error(part: OverlongPart) -> ApiError:
+    subject = f"{part.kind} {part.name}".strip()
+    detail = f"the {subject} is longer than {part.limit:,} characters; shorten it"
+    return ApiError(part.status, detail, field=part.name or None)
 
 
 def unauthorized_error() -> ApiError:

@@ -6,7 +6,6 @@ from typing import Final
 from urllib.parse import quote
 
 from starlette.concurrency import run_in_threadpool
-from starlette.datastructures import URL
 from starlette.requests import HTTPConnection, Request
 from starlette.responses import RedirectResponse, Response
 from starlette.types import ASGIApp, Receive, Scope, Send
@@ -20,13 +19,14 @@ from ops.web.authentication import SignedInUser, UserSessions
 from ops.web.authentication.oidc.sessions import COOKIE_PREFIX
 from ops.web.authentication.proxy import proxy_user_name
 from ops.web.outages import Outage, outage_to_report
+from ops.web.request_limits import PARAMETER_CHARS_MAX
 from ops.web.sessions import (
     LOAD_ANEW,
     SIGN_IN,
     UNSENT,
+    address_to_return_to,
     cookie_name,
     needs_session,
-    path_and_query,
     reject_websocket,
 )
 from projections.rooms.domain.accounts import account_of
@@ -144,7 +144,7 @@ class LoginRequiredMiddleware:
 
 def _redirect_to_sign_in(connection: HTTPConnection) -> Response:
     is_form = connection.scope["method"] == "POST"
-    return_url = URL(connection.headers.get("referer", "/")) if is_form else connection.url
-    return RedirectResponse(
-        f"{SIGN_IN}?to={quote(path_and_query(return_url), safe='/')}{'&' + UNSENT if is_form else ''}", 303
-    )
+    target = address_to_return_to(connection)
+    if len(target) > PARAMETER_CHARS_MAX:  # the sign-in page would refuse it
+        target = "/"
+    return RedirectResponse(f"{SIGN_IN}?to={quote(target, safe='/')}{'&' + UNSENT if is_form else ''}", 303)

@@ -2,12 +2,12 @@
 
 from collections.abc import Mapping, Sequence
 from datetime import date
-from functools import lru_cache
 from typing import Final
 from urllib.parse import quote_plus
 
 from starlette.requests import Request
 
+from es.text_cache import text_cache
 from nodes.config.cluster import HOST
 
 BOOKING_PATH: Final = "/pedir/aula"
@@ -94,7 +94,7 @@ def format_time_input(minutes: int) -> str:
     return f"{minutes // 60 % 24:02}:{minutes % 60:02}"
 
 
-@lru_cache(maxsize=1_024)  # the thousands of links of a day grid repeat the same values
+@text_cache  # the thousands of links of a day grid repeat the same values
 def _url_quote(value: str) -> str:
     return quote_plus(value, safe=":")
 

@@ -7,10 +7,10 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import date, datetime
-from functools import lru_cache
 from itertools import pairwise
 from typing import Final, NamedTuple
 
+from es.text_cache import text_cache
 from ops.text.dates import date_in_words
 from ops.text.meeting_times import time_range_in_words, weeks_in_words
 from ops.text.reasons import translated_reason
@@ -43,7 +43,7 @@ SLOT_MINUTES_MIN: Final = 30
 SYMBOLS: Final = {"single": "◆", "problem": "⚠", "held": "◔"}
 """The marks that distinguish kinds of blocks without relying on color."""
 
-_search_key: Final = lru_cache(maxsize=4_096)(search_key)  # faculties and titles repeat
+_search_key: Final = text_cache(search_key)  # faculties and titles repeat
 
 
 class Audience(NamedTuple):

@@ -6,6 +6,9 @@ from typing import Any, Final
 PART_BYTES: Final = 16_000
 """The estimated size of a class's week, or of a search's results."""
 
+KEY_CHARS_MAX: Final = 1_000
+"""A key contains text from the address. A longer one is unlikely to repeat, and would only displace the others."""
+
 
 class VersionedCache:
     """Keep at most `bytes_max` of values. `current_version` must change whenever one of them may."""
@@ -35,7 +38,10 @@ class VersionedCache:
         value: Value | None = self.find(key)
         if value is None:
             value = build()
-            size = size_of(value) + len(repr(key))  # a key contains text from the address, which may be long
+            key_chars = len(ascii(key))  # other characters take several bytes each
+            if key_chars > KEY_CHARS_MAX:
+                return value
+            size = size_of(value) + key_chars
             self._entries[key] = value, size
             self._bytes += size
             while self._bytes > self._bytes_max:

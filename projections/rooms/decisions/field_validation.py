@@ -2,12 +2,13 @@
 
 import re
 from collections.abc import Callable, Iterable, Sequence
-from functools import lru_cache, partial
+from functools import partial
 from typing import Any, Final
 
 import msgpack
 
 from es.name_validation import ID_MAX, NAME_RULE, TEXT_CHARS_MAX, find_name_error, is_name
+from es.text_cache import text_cache
 from projections.rooms.commands import Reserve
 from projections.rooms.domain.accounts import is_account
 from projections.rooms.domain.catalog import SEATS_MAX
@@ -246,7 +247,7 @@ def _find_bad_extended_field(requirements: Requirements) -> str | None:
     return None
 
 
-@lru_cache(maxsize=1_024)
+@text_cache
 def _is_date(text: str) -> bool:
     try:
         return parse_date(text).year in YEARS

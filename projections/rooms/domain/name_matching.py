@@ -7,11 +7,11 @@ it never merges two programs.
 import re
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
-from functools import lru_cache
 from typing import Final
 from unicodedata import normalize
 
 from es.name_validation import fold_for_search
+from es.text_cache import text_cache
 from projections.rooms.domain.catalog import Catalog, Room
 
 _DASH: Final = re.compile(r" *[-\u2010-\u2015\u2212\u2e3a\u2e3b\u30a0] *")
@@ -19,7 +19,9 @@ _OPTIONAL_ZEROS: Final = re.compile(r"(?<![\d.,])0+(?=\d)|(?<=\d)[.,]0+(?!\d)")
 _LEADING_ZEROS: Final = re.compile(r"(?<![\d.,])0+(?=\d)")
 """Zeros after a decimal separator are kept: room 2.05 is not room 2.5."""
 
-_NUMBER: Final = re.compile(r"(\d+)")
+_NUMBER: Final = re.compile(r"(\d{1,4000})")
+"""`int` refuses more than 4,300 digits, which a search may have."""
+
 _ROMAN: Final = re.compile(r"(?<![^\W_])i{1,3}$")
 _CODE: Final = re.compile(r"(?=.*[a-z])(?=.*\d)[^\W_]+")
 """A course code such as CIT1000: one word with both letters and digits."""
@@ -28,7 +30,7 @@ _NUMBERS: Final = re.compile(r"\d+")
 _WORDS: Final = re.compile(r"[^\W_]+")
 
 
-@lru_cache(maxsize=4_096)
+@text_cache
 def normalize_name(name: str) -> str:
     """Normalize a name, removing differences in case, accents, spacing, dash characters and leading zeros."""
     words = " ".join(fold_for_search(normalize("NFKC", name)).split())
@@ -63,13 +65,13 @@ def name_key(name: str) -> str:
     return without_optional_zeros(normalize_name(name.strip()))
 
 
-@lru_cache(maxsize=8_192)
+@text_cache
 def name_sort_key(name: str) -> tuple[str | int, ...]:
     """Return a natural sort key, which compares numbers by value: 1.2 sorts before 1.13."""
     return tuple(int(part) if index % 2 else part for index, part in enumerate(_NUMBER.split(fold_for_search(name))))
 
 
-@lru_cache(maxsize=4_096)
+@text_cache
 def normalize_term_name(term: str) -> str:
     """Normalize a term's name like `normalize_name`, also converting a trailing I, II or III to 1, 2 or 3."""
     return _ROMAN.sub(lambda numeral: str(len(numeral.group())), normalize_name(term))

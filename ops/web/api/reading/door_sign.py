@@ -8,6 +8,7 @@ from typing import Annotated, Final, NamedTuple
 
 from msgspec import UNSET, Meta, Struct, UnsetType
 
+from es.name_validation import TEXT_CHARS_MAX
 from ops.config import time_zone
 from ops.services.json_types import Input
 from ops.services.timetable import UnknownName, resolve_room
@@ -84,6 +85,8 @@ class _DayCache:
         sign = self._cached_days.get(key)
         if sign is None or sign.slot != slot or self._is_outdated(sign):
             day, rooms_by_term = await self._compute_day(query, now, reader)
+            if len(query.room) > TEXT_CHARS_MAX:  # a name matches with any number of extra spaces or zeros
+                return day
             if len(self._cached_days) >= _CACHED_MAX:
                 self._cached_days.clear()
             sign = self._cached_days[key] = _CachedDay(day, rooms_by_term, self._api.history.seq, slot)

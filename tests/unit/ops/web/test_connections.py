@@ -152,3 +152,12 @@ def test_shutdown_closes_a_websocket_once(page_closes_first):
 
     asyncio.run(check())
     assert close_codes == [CloseCode.NORMAL_CLOSURE if page_closes_first else CloseCode.SERVICE_RESTART]
+
+
+def test_request_that_is_too_long_to_parse_is_refused_with_the_cause(tls):
+    async def scenario():
+        async with running_server(tls) as server:
+            reader = await server.connect(b"GET /" + b"x" * 20_000)  # above uvicorn's default limit
+            assert b"the address and headers are longer than" in await reader.read()
+
+    asyncio.run(scenario())
