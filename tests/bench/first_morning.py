@@ -1,9 +1,10 @@
 """Measure how many students one web interface serves on the first morning of term. It prints figures and asserts none.
 
 A cluster serves HTTPS behind nginx, with docs/nginx/load-balancer.conf. Students arrive at random, however slow the
-responses are. Each opens the public timetable, and then searches for five classes and adds each, without a pause. If
-the pages cannot add classes, the student opens their weeks. Meanwhile, a registrar opens Today twice a second, and
-someone books a room every ten seconds.
+responses are. Each opens the public timetable, and then searches for five classes and adds each, without a pause.
+Like the page's script, the student reads the timetable's cookie once, and writes it after each class. If the pages
+cannot add classes, the student opens their weeks. Meanwhile, a registrar opens Today twice a second, and someone books
+a room every ten seconds.
 
 A rate meets the aims if no request fails, 99 % of the students' requests take less than a second, the registrar's
 median is at most twice its idle value, and the web process stays under 250 MB. A request fails if it is still
@@ -27,7 +28,7 @@ from random import Random
 from statistics import median, quantiles
 from tempfile import TemporaryDirectory
 from typing import Any, Final, NamedTuple
-from urllib.parse import urlencode, urlsplit
+from urllib.parse import urlsplit
 
 import click
 from cryptography.hazmat.primitives.serialization import Encoding
@@ -41,7 +42,7 @@ from ops.lab.scratch_directory import find_free_base_port
 from ops.text.output_formats import JSON, TABLE
 from tests.bench.checkouts import THIS, Checkout
 from tests.bench.large_term import rooms_csv, sections_csv
-from tests.bench.students import Connection, RequestFailed, Section, Site, Students, Tally
+from tests.bench.students import Connection, RequestFailed, Section, Site, Students, Tally, imported_sections
 from tests.certificates import AUTHORITY, client_context, write_certificate
 from tests.web.nginx import HOST, documented_config, start_nginx
 
@@ -54,23 +55,22 @@ NGINX_CONNECTIONS: Final = 8_192
 REGISTRAR_INTERVAL_S: Final = 0.5
 BOOKING_INTERVAL_S: Final = 10
 IDLE_S: Final = 15
-FINISH_WITHIN_S: Final = 10
 
 P99_MAX_MS: Final = 1_000
 REGISTRAR_RATIO_MAX: Final = 2
 MEMORY_MAX_MB: Final = 250
 
-_FILE: Final = click.Path(exists=True, dir_okay=False, resolve_path=True, path_type=Path)
+LIST_FILE: Final = click.Path(exists=True, dir_okay=False, resolve_path=True, path_type=Path)
 _BOOKING_NUMBERS: Final = count()
 
 
 class Campus(NamedTuple):
-    """A running cluster behind nginx. `registrar` and `program` are the headers that authenticate them."""
+    """A running cluster behind nginx. `registrar` has the header that authenticates a registrar."""
 
     site: Site
     web_pid: int
     registrar: Mapping[str, str]
-    program: Mapping[str, str]
+    token: str
 
 
 class _RatesCommand(click.Command):
@@ -86,8 +86,8 @@ class _RatesCommand(click.Command):
 
 
 @click.command(cls=_RatesCommand, help=__doc__)
-@click.argument("rooms", type=_FILE, required=False)
-@click.argument("courses", type=_FILE, required=False)
+@click.argument("rooms", type=LIST_FILE, required=False)
+@click.argument("courses", type=LIST_FILE, required=False)
 @click.option(
     "--rates",
     type=click.FloatRange(1),
@@ -117,8 +117,7 @@ def first_morning(
     seed: int,
     output: str,
 ) -> None:
-    if rooms is not None and courses is None:
-        raise click.UsageError("the course list is missing; give both ROOMS and COURSES, or neither")
+    require_both_lists(rooms, courses)
     checkout = THIS if source is None else Checkout(str(source), source)
     os.environ[NOW_VARIABLE] = f"{TERM_DATES[0]} 07:00"
     _, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
@@ -126,10 +125,8 @@ def first_morning(
     with ExitStack() as stack:
         root = Path(stack.enter_context(TemporaryDirectory(prefix="aulario-bench-")))
         directory = stack.enter_context(_cluster(checkout, root / "cluster"))
-        if rooms is None or courses is None:
-            _import_term(checkout, directory, *_generate_lists(directory, sections))
-        else:
-            _import_term(checkout, directory, rooms, courses, "--keep-rooms", "--cross-listed")
+        for words in term_commands(directory, rooms, courses, sections):
+            checkout.aulario(*words, "--dir", directory)
         site = stack.enter_context(_load_balancer(directory))
         campus = _sign_in(checkout, directory, site)
         # In rising order, because the peak memory is that since the start of the process.
@@ -174,20 +171,27 @@ def _cluster(checkout: Checkout, directory: Path) -> Iterator[Path]:
             process.terminate()
 
 
-def _generate_lists(directory: Path, sections: int) -> tuple[Path, Path]:
-    rooms = directory.parent / "rooms.csv"
-    rooms.write_text(rooms_csv(sections))
-    courses = directory.parent / "courses.csv"
-    courses.write_text(sections_csv(load_next_start_config(directory), range(sections)))
-    return rooms, courses
+def require_both_lists(rooms: Path | None, courses: Path | None) -> None:
+    if rooms is not None and courses is None:
+        raise click.UsageError("the course list is missing; give both ROOMS and COURSES, or neither")
 
 
-def _import_term(checkout: Checkout, directory: Path, rooms: Path, courses: Path, *options: str) -> None:
-    checkout.aulario("term", "open", TERM, "--rooms", rooms, "--yes", "--dir", directory)
-    checkout.aulario("term", "zone", "UTC", "--dir", directory)
-    checkout.aulario("term", "dates", TERM, *TERM_DATES, "--dir", directory)
-    checkout.aulario("term", "use", TERM, "--dir", directory)
-    checkout.aulario("import", courses, "--term", TERM, "--faculty", "1", *options, "--yes", "--dir", directory)
+def term_commands(directory: Path, rooms: Path | None, courses: Path | None, sections: int) -> list[list[str]]:
+    """Return the arguments of the commands that publish a term. Without lists, generate them beside `directory`."""
+    options = ["--keep-rooms", "--cross-listed"]
+    if rooms is None or courses is None:
+        options = []
+        rooms = directory.parent / "rooms.csv"
+        rooms.write_text(rooms_csv(sections))
+        courses = directory.parent / "courses.csv"
+        courses.write_text(sections_csv(load_next_start_config(directory), range(sections)))
+    return [
+        ["term", "open", TERM, "--rooms", str(rooms), "--yes"],
+        ["term", "zone", "UTC"],
+        ["term", "dates", TERM, *TERM_DATES],
+        ["term", "use", TERM],
+        ["import", str(courses), "--term", TERM, "--faculty", "1", *options, "--yes"],
+    ]
 
 
 @contextmanager
@@ -216,38 +220,21 @@ def _sign_in(checkout: Checkout, directory: Path, site: Site) -> Campus:
     token = checkout.aulario("web", "token", "new", "bench", "--as", "program:1/*", "--dir", directory).strip()
     link = checkout.aulario("web", "link", "--dir", directory).strip()
     cookie = asyncio.run(_session_cookie(site, urlsplit(link).fragment))
-    return Campus(site, read_process_ids(directory)["web"], {"Cookie": cookie}, {"Authorization": f"Bearer {token}"})
+    return Campus(site, read_process_ids(directory)["web"], {"Cookie": cookie}, token)
 
 
 async def _session_cookie(site: Site, code: str) -> str:
-    headers = {"Origin": f"https://{site.host}:{site.port}", "Content-Type": "application/x-www-form-urlencoded"}
-    with closing(Connection(site, Tally(), headers)) as connection:
-        response = await connection.request("/entrar", "POST", urlencode({"code": code}).encode())
-    return response.headers["set-cookie"].partition(";")[0]
+    with closing(Connection(site, Tally())) as connection:
+        response = await connection.post_form("/entrar", [("code", code)])
+    return response.cookie
 
 
 # -- The measurement
 
 
 async def _measure_rates(campus: Campus, rates: Sequence[float], seconds: int, seed: int) -> list[dict[str, Any]]:
-    sections = await _imported_sections(campus)
+    sections = await imported_sections(campus.site, campus.token, TERM)
     return [await _measure(campus, sections, rate, seconds, Random(f"{seed} {rate}")) for rate in rates]
-
-
-async def _imported_sections(campus: Campus) -> list[Section]:
-    """Read the sections from the API, so that the course list may have any columns that the importer understands."""
-    sections = []
-    address = f"/api/requests?term={TERM}"
-    with closing(Connection(campus.site, Tally(), campus.program)) as connection:
-        while address:
-            page = json.loads((await connection.request(address)).body)
-            for row in page["requests"]:
-                title = row.get("details", {}).get("title", "")
-                sections.append(Section(row["program"], title, row["seats"] or 0))
-            address = page["next"]
-    if not sections:
-        raise click.ClickException("no section was imported; try the course list with `aulario import`")
-    return sorted(sections)
 
 
 async def _measure(
@@ -263,7 +250,7 @@ async def _measure(
     generator_before_s = time.process_time()
     began_s = time.monotonic()
     async with _working_staff(campus) as (pages, bookings):
-        await _rush(students, rate, seconds, random)
+        await students.rush(rate, seconds, random)
         elapsed_s = time.monotonic() - began_s
         web_s = _web_cpu_s(campus) - web_before_s
         generator_s = time.process_time() - generator_before_s
@@ -296,19 +283,6 @@ async def _measure(
     }
 
 
-async def _rush(students: Students, rate: float, seconds: int, random: Random) -> None:
-    """Start the visits at random times, and cancel those that do not end soon after the rush."""
-    arrivals_s = sorted(random.uniform(0, seconds) for _ in range(round(rate * seconds)))
-    began_s = time.monotonic()
-    with suppress(TimeoutError):
-        async with asyncio.timeout(seconds + FINISH_WITHIN_S), asyncio.TaskGroup() as visits:
-            for arrival_s in arrivals_s:
-                await asyncio.sleep(began_s + arrival_s - time.monotonic())
-                # With a generator of its own, a student's choices do not depend on the order of responses.
-                visits.create_task(students.visit(Random(random.random())))
-            await asyncio.sleep(began_s + seconds - time.monotonic())
-
-
 @asynccontextmanager
 async def _working_staff(campus: Campus) -> AsyncIterator[tuple[Tally, Tally]]:
     """Open Today and book rooms during the block. Yield the tallies of the pages and of the bookings."""
@@ -328,7 +302,7 @@ async def _working_staff(campus: Campus) -> AsyncIterator[tuple[Tally, Tally]]:
                 await pause(REGISTRAR_INTERVAL_S)
 
     async def book_rooms() -> None:
-        with closing(Connection(campus.site, bookings, campus.program)) as connection:
+        with closing(Connection(campus.site, bookings, {"Authorization": f"Bearer {campus.token}"})) as connection:
             while not is_over.is_set():
                 with suppress(RequestFailed):
                     await _book_room(connection)

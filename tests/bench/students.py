@@ -1,10 +1,11 @@
-"""The students of `first_morning`, who each build a timetable, and their HTTPS client.
+"""The students of `first_morning` and `lost_machine`, who each build a timetable, and their HTTPS client.
 
 They share the processor with the system under test, so they use plain streams and decompress only what they read.
 """
 
 import asyncio
 import gzip
+import json
 import re
 import ssl
 import time
@@ -18,23 +19,29 @@ from random import Random
 from typing import Final, NamedTuple
 from urllib.parse import parse_qsl, urlencode, urlsplit
 
+import click
+
 CLASSES_PER_STUDENT: Final = 5
 TITLE_SHARE: Final = 0.25
 RESPONSE_WITHIN_S: Final = 60
+FINISH_WITHIN_S: Final = 10
 NO_RESPONSE: Final = 0
 """Counted in place of a status if the connection failed or timed out."""
 
+_SCRIPT: Final = "/horario/static/rooms/timetable.js"
+_MIRROR: Final = "/horario/guardado"
 _STATIC_FILE: Final = re.compile(r'(?:href|src)="(/horario/static/[^"]+)"')
 _ADD_LINK: Final = re.compile(r'<a class="[^"]*\badd-class\b[^"]*" href="([^"]+)"')
 _WEEK_LINK: Final = re.compile(r'href="(/horario/semana\?(?:grupo|programa)=[^"]+)"')
 
 
 class Site(NamedTuple):
-    """An nginx on 127.0.0.1, whose certificate is for `host`."""
+    """An nginx at `address`, whose certificate is for `host`."""
 
     host: str
     port: int
     tls: ssl.SSLContext
+    address: str = "127.0.0.1"
 
 
 class Section(NamedTuple):
@@ -47,6 +54,10 @@ class Response(NamedTuple):
     status: int
     headers: Mapping[str, str]
     body: bytes
+
+    @property
+    def cookie(self) -> str:
+        return self.headers["set-cookie"].partition(";")[0]
 
     def text(self) -> str:
         is_compressed = self.headers.get("content-encoding") == "gzip"
@@ -69,22 +80,23 @@ class Tally:
 
 
 class Connection:
-    """A keep-alive HTTPS connection. The first request opens it, so its latency includes the handshake."""
+    """A keep-alive HTTPS connection with cookies. The first request opens it, so its latency includes the handshake."""
 
     def __init__(self, site: Site, tally: Tally, headers: Mapping[str, str] | None = None) -> None:
         self._site = site
         self._tally = tally
-        all_headers = {"Host": f"{site.host}:{site.port}", "Accept-Encoding": "gzip", **(headers or {})}
-        self._header_lines = "".join(f"{name}: {value}\r\n" for name, value in all_headers.items())
+        self._headers = {"Host": f"{site.host}:{site.port}", "Accept-Encoding": "gzip", **(headers or {})}
         self._streams: tuple[asyncio.StreamReader, asyncio.StreamWriter] | None = None
 
-    async def request(self, path: str, method: str = "GET", body: bytes = b"") -> Response:
+    async def request(
+        self, path: str, method: str = "GET", body: bytes = b"", headers: Mapping[str, str] | None = None
+    ) -> Response:
         """Send a request and count it, also if the caller is cancelled. Raises RequestFailed."""
         status = NO_RESPONSE
         began_s = time.monotonic()
         try:
             async with asyncio.timeout(RESPONSE_WITHIN_S):
-                response = await self._exchange(path, method, body)
+                response = await self._exchange(path, method, body, {**self._headers, **(headers or {})})
             status = response.status
         except (OSError, asyncio.IncompleteReadError) as error:
             self.close()
@@ -96,21 +108,29 @@ class Connection:
             raise RequestFailed(f"{method} {path} returned {status}")
         return response
 
+    async def post_form(self, path: str, fields: Sequence[tuple[str, str]]) -> Response:
+        """Post a form as a page of the site does, and send the response's cookie from then on."""
+        headers = {"Sec-Fetch-Site": "same-origin", "Content-Type": "application/x-www-form-urlencoded"}
+        response = await self.request(path, "POST", urlencode(fields).encode(), headers)
+        self._headers["Cookie"] = response.cookie
+        return response
+
     def close(self) -> None:
         if self._streams is not None:
             _, writer = self._streams
             writer.transport.abort()
             self._streams = None
 
-    async def _exchange(self, path: str, method: str, body: bytes) -> Response:
+    async def _exchange(self, path: str, method: str, body: bytes, headers: Mapping[str, str]) -> Response:
         if self._streams is None:
             site = self._site
             self._streams = await asyncio.open_connection(
-                "127.0.0.1", site.port, ssl=site.tls, server_hostname=site.host
+                site.address, site.port, ssl=site.tls, server_hostname=site.host
             )
         reader, writer = self._streams
+        header_lines = "".join(f"{name}: {value}\r\n" for name, value in headers.items())
         length_line = f"Content-Length: {len(body)}\r\n" if body else ""
-        writer.write(f"{method} {path} HTTP/1.1\r\n{self._header_lines}{length_line}\r\n".encode() + body)
+        writer.write(f"{method} {path} HTTP/1.1\r\n{header_lines}{length_line}\r\n".encode() + body)
         response = await _read_response(reader)
         if response.headers.get("connection") == "close":
             self.close()
@@ -141,6 +161,22 @@ async def _read_chunks(reader: asyncio.StreamReader) -> bytes:
         chunks.append(chunk_and_line_end[:size])
 
 
+async def imported_sections(site: Site, token: str, term: str) -> list[Section]:
+    """Read the sections from the API, so that the course list may have any columns that the importer understands."""
+    sections = []
+    address = f"/api/requests?term={term}"
+    with closing(Connection(site, Tally(), {"Authorization": f"Bearer {token}"})) as connection:
+        while address:
+            page = json.loads((await connection.request(address)).body)
+            for row in page["requests"]:
+                title = row.get("details", {}).get("title", "")
+                sections.append(Section(row["program"], title, row["seats"] or 0))
+            address = page["next"]
+    if not sections:
+        raise click.ClickException("no section was imported; try the course list with `aulario import`")
+    return sorted(sections)
+
+
 class Students:
     """The students of one measurement. A student leaves after the first failed request."""
 
@@ -150,11 +186,24 @@ class Students:
         # A section without an enrollment counts as one student, so a list without any is chosen from evenly.
         self._cumulative_weights = list(accumulate(max(section.enrollment, 1) for section in sections))
         self._static_files_by_path: dict[str, list[str]] = {}
+        self._mirrors_timetable: bool | None = None
         self.tally = Tally()
         self.served_count = 0.0
         """How many students were served. Unfinished visits count in part, because under overload almost none ends."""
         self.timetable_count = 0
         """How many searches led to a timetable or a week. A section without meetings may have none."""
+
+    async def rush(self, rate: float, seconds: float, random: Random) -> None:
+        """Start the visits at random times, and cancel those that do not end soon after the rush."""
+        arrivals_s = sorted(random.uniform(0, seconds) for _ in range(round(rate * seconds)))
+        began_s = time.monotonic()
+        with suppress(TimeoutError):
+            async with asyncio.timeout(seconds + FINISH_WITHIN_S), asyncio.TaskGroup() as visits:
+                for arrival_s in arrivals_s:
+                    await asyncio.sleep(began_s + arrival_s - time.monotonic())
+                    # With a generator of its own, a student's choices do not depend on the order of responses.
+                    visits.create_task(self.visit(Random(random.random())))
+                await asyncio.sleep(began_s + seconds - time.monotonic())
 
     async def visit(self, random: Random) -> None:
         """Open the timetable as one student, and add five classes to it."""
@@ -162,6 +211,8 @@ class Students:
             loaded_files: set[str] = set()
             chosen: list[tuple[str, str]] = []
             await self._open_page(connection, "/horario", loaded_files)
+            if self._mirrors_timetable:
+                await connection.request(_MIRROR)
             for text in self._search_texts(random):
                 chosen = await self._add_class(connection, text, chosen, loaded_files, random)
                 self.served_count += 1 / CLASSES_PER_STUDENT
@@ -182,7 +233,10 @@ class Students:
         self.timetable_count += 1
         if not add_links:
             return chosen
-        return [(name, value) for name, value in parse_qsl(urlsplit(address).query) if name == "grupo"]
+        chosen = [(name, value) for name, value in parse_qsl(urlsplit(address).query) if name == "grupo"]
+        if self._mirrors_timetable:
+            await connection.post_form(_MIRROR, chosen)
+        return chosen
 
     def _search_texts(self, random: Random) -> list[str]:
         texts = []
@@ -202,5 +256,7 @@ class Students:
         for file in self._static_files_by_path[path]:
             if file not in loaded_files:
                 loaded_files.add(file)
-                await connection.request(file)
+                response = await connection.request(file)
+                if file == _SCRIPT and self._mirrors_timetable is None:  # release 0.11.0 has no cookie
+                    self._mirrors_timetable = _MIRROR in response.text()
         return page

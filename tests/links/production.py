@@ -27,7 +27,7 @@ from tests.certificates import client_context, write_certificate
 from tests.links.machines import ADDRESSES, machines_in
 from tests.links.proxies import FRONT_ADDRESS, SITE
 from tests.process.running_cluster import wait_for
-from tests.web.nginx import HOST, start_nginx
+from tests.web.nginx import DOCUMENTED, HOST, start_nginx
 
 INTERFACE_PORT = 9680
 SWITCHOVERS_MAX = 20
@@ -114,6 +114,14 @@ class ProductionCluster:
     def stop(self, process: str, number: int = signal.SIGKILL) -> None:
         self.send_signal(process, number)
         self._processes[process].wait(RESPONSE_WITHIN_S)
+
+    def apply_kernel_settings(self) -> None:
+        """Give the load balancer's machine the manual's sysctl.conf."""
+        for line in (DOCUMENTED / "sysctl.conf").read_text().splitlines():
+            if line and not line.startswith("#"):
+                name, value = line.split(" = ")
+                assert name.startswith("net.ipv4."), "other settings are not limited to this network namespace"
+                Path("/proc/sys", *name.split(".")).write_text(value)
 
     def start_load_balancer(self, checkout: Checkout | None = None) -> Address:
         """Start an nginx with a checkout's load-balancer.conf, and return its address."""

@@ -16,7 +16,7 @@ from tests.links.machines import ADDRESSES
 from tests.links.production import INTERFACE_PORT, production_cluster
 from tests.links.proxies import FRONT_ADDRESS
 from tests.process.running_cluster import WITHIN_S, wait_for
-from tests.web.nginx import DOCUMENTED, HOST, documented_config, start_nginx
+from tests.web.nginx import HOST, documented_config, start_nginx
 
 A, B = (f"{ADDRESSES[machine]}:{INTERFACE_PORT}" for machine in "ab")
 IMPORT_ROWS = 500
@@ -28,11 +28,7 @@ PROBES_MIN = 4
 def cluster(tmp_path):
     with production_cluster(tmp_path) as running:
         running.make_primary("b")
-        for line in (DOCUMENTED / "sysctl.conf").read_text().splitlines():
-            if line and not line.startswith("#"):
-                name, value = line.split(" = ")
-                assert name.startswith("net.ipv4."), "other settings are not limited to this network namespace"
-                Path("/proc/sys", *name.split(".")).write_text(value)
+        running.apply_kernel_settings()
         yield running
 
 
