@@ -11,7 +11,7 @@ CACHE_BYTES_MAX: Final = 3_000_000
 """Enough for the names or titles of 10,000 sections."""
 
 ENTRY_BYTES_MAX: Final = 2_000
-"""Larger entries rarely repeat, and would only displace the others."""
+"""Larger entries rarely repeat, and would displace the others. Only the latest is kept, for a loop that repeats it."""
 
 _DICTIONARY_SLOT_BYTES: Final = 40
 
@@ -20,16 +20,20 @@ class _TextCache[Result](dict[str, Result]):
     def __init__(self, function: Callable[[str], Result]) -> None:
         self._function = function
         self._bytes = 0
+        self._large_text = ""
 
     def __missing__(self, text: str) -> Result:
         result = self._function(text)
         size = _DICTIONARY_SLOT_BYTES + getsizeof(text) + _size_with_items(result)
-        if size <= ENTRY_BYTES_MAX:
-            if self._bytes + size > CACHE_BYTES_MAX:
-                self.clear()
-                self._bytes = 0
-            self[text] = result
+        if size > ENTRY_BYTES_MAX:
+            self.pop(self._large_text, None)
+            self._large_text = text
+        elif self._bytes + size > CACHE_BYTES_MAX:
+            self.clear()
+            self._bytes = size
+        else:
             self._bytes += size
+        self[text] = result
         return result
 
 

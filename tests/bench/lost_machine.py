@@ -45,8 +45,8 @@ def lost_machine(
     require_both_lists(rooms, courses)
     with TemporaryDirectory(prefix="aulario-bench-") as root, installed_cluster(Path(root), "default") as cluster:
         for machine in (*cluster.servers, "witness"):
-            with config_path(cluster.machines.home(machine) / "cluster").open("a") as file:
-                file.write("\n[web]\npublic_timetable = true\n")
+            path = config_path(cluster.machines.home(machine) / "cluster")
+            path.write_text(path.read_text().replace("public_timetable = false", "public_timetable = true"))
         cluster.start_all()
         for words in term_commands(cluster.machines.home("a") / "cluster", rooms, courses, sections):
             cluster.machines.run("a", shlex.join(["aulario", *words]))

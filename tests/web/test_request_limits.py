@@ -67,7 +67,7 @@ def test_every_api_route_names_the_parameter_that_is_too_long(site):
         ("/horario", {"cookie": f"a=b; aulario-language={TOO_LONG}"}, 431, "aulario-language"),
         ("/api/rooms", {"authorization": TOO_LONG}, 431, "header authorization"),
         ("/horario", {"authorization": TOO_LONG, "cookie": f"other={TOO_LONG}", "x-groups": TOO_LONG}, 200, "Algebra"),
-        (f"/horario?q={'é' * PARAMETER_CHARS_MAX}", {}, 200, "é" * 100),
+        (f"/horario?necesita={'é' * PARAMETER_CHARS_MAX}", {}, 200, "é" * 100),
     ],
     ids=["path", "API path", "many", "name", "header", "cookie", "token", "unread headers", "characters, not bytes"],
 )
@@ -107,8 +107,7 @@ def test_longest_parameters_are_not_kept_in_memory(site):
     visit(0)  # compiles the templates
     tracemalloc.start()
     try:
-        first_bytes = visit(1)
-        visit(2)
-        assert visit(3) - first_bytes < PARAMETER_CHARS_MAX
+        first_bytes, *later_bytes = map(visit, range(1, 7))
     finally:
         tracemalloc.stop()
+    assert later_bytes[-1] - first_bytes < len(later_bytes) * PARAMETER_CHARS_MAX, "a text was kept from each visit"

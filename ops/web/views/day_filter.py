@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 
 from starlette.datastructures import QueryParams
 
+from es.name_validation import TEXT_CHARS_MAX
 from ops.text.translations import Translations
 from ops.web.views.schedule_blocks import BOOKING_MINUTES, SLOT_MINUTES_MIN, is_free_during
 from projections.rooms.domain.catalog import Room
@@ -56,7 +57,7 @@ def day_filter(params: QueryParams, translate: Translations, now: datetime) -> D
         seats = ""
     is_for_now = params.get("desde") == NOW
     return DayFilter(
-        text=" ".join((params.get("q") or params.get("aula", "")).split()),
+        text=" ".join((params.get("q") or params.get("aula", ""))[:TEXT_CHARS_MAX].split()),
         building=params.get("edificio", ""),
         seats=int(seats or 0),
         features=tuple(distinct_names(filter(None, params.getlist("necesita")))),

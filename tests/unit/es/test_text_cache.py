@@ -8,17 +8,18 @@ from es import text_cache as module
 from es.text_cache import ENTRY_BYTES_MAX, text_cache
 
 
-def test_only_small_entries_are_kept():
+def test_only_the_latest_large_entry_is_kept():
     calls = []
 
     @text_cache
     def expand(text):
-        calls.append(text)
+        calls.append(int(text))
         return ("x" * int(text),)
 
-    long = str(ENTRY_BYTES_MAX)
-    assert [len(expand(text)[0]) for text in ("1", "1", long, long)] == [1, 1, ENTRY_BYTES_MAX, ENTRY_BYTES_MAX]
-    assert calls == ["1", long, long]
+    large, larger = ENTRY_BYTES_MAX, ENTRY_BYTES_MAX + 1
+    for length in (1, large, large, larger, large, 1):
+        assert expand(str(length)) == ("x" * length,)
+    assert calls == [1, large, larger, large]
 
 
 @pytest.mark.parametrize("length", [5, 500])
