@@ -48,7 +48,9 @@ AUTHORITY = _sign(
 )
 
 
-def write_certificate(directory, *hosts, days=90, lifetime_days=VALIDITY_DAYS, encryption=None, is_trusted=True):
+def write_certificate(
+    directory, *hosts, days=90, lifetime_days=VALIDITY_DAYS, encryption=None, is_trusted=True
+) -> x509.Certificate:
     """Write rooms.pem, with its issuer, and rooms.key to `directory`, and return the certificate.
 
     It expires in `days`, after a validity of `lifetime_days`.

@@ -177,4 +177,7 @@ def test_resting_reserve_is_no_lost_copy():
         "the reserve is in sync: servers a and c store new events"
     ]
     console.epochs += [epoch(5, "grow", "a", "abc"), epoch(6, "shrink", "a", "ab")]
-    assert console.poll("abc") == ["the reserve is no longer in sync: servers a and b store new events"]
+    assert console.poll("abc") == [
+        "copy on server b is back: servers a, b and c store new events",
+        "the reserve is no longer in sync: servers a and b store new events",
+    ]
