@@ -92,6 +92,12 @@ def test_longest_number_is_no_server_error(site, tmp_path):
     assert site.send(f"/solicitudes/{digits[:5_000]}", cookie=cookie).status == 404
 
 
+def test_day_grid_does_not_repeat_a_long_filter_in_every_link(site):
+    page = site.send(f"/horario?fecha={DAY}&edificio=A&puestos={LONGEST}&necesita=a&necesita=b").text
+    assert page.count("edificio=A&amp;puestos=xxx") > 10 and page.count("necesita=a&amp;necesita=b") > 10
+    assert page.count(LONGEST) <= 2, "only its field and the language form have the whole text"
+
+
 def test_malformed_referer_is_no_server_error(site):
     assert site.send("/hoy", "POST", referer="//[").location == "/entrar?to=/&enviado=no"
     assert site.send("/horario/buscar", "POST", referer="//[").status == 405

@@ -17,7 +17,8 @@ from projections.rooms.history.columns import CONFIRMED
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.timetable import section_names
 
-_KEY: Final = re.compile(r"(?P<name_and_term>.+~.+)~(?P<ordinal>[1-9][0-9]{0,8})")
+_KEY: Final = re.compile(r"(?P<name_and_term>.[^~]*~.+)~(?P<ordinal>[1-9][0-9]{0,8})")
+"""With `.+` for the name, an address with many separators would take seconds to match."""
 
 
 class PublishedClass(NamedTuple):

@@ -11,13 +11,14 @@ from es.name_validation import TEXT_CHARS_MAX
 from ops.text.translations import Translations
 from ops.web.views.schedule_blocks import BOOKING_MINUTES, SLOT_MINUTES_MIN, is_free_during
 from projections.rooms.domain.catalog import Room
+from projections.rooms.domain.limits import LABELS_MAX
 from projections.rooms.domain.meeting_times import SLOT_MINUTES
 from projections.rooms.domain.name_matching import distinct_names
 from projections.rooms.queries.dated_schedule import RoomDay
 from projections.rooms.queries.room_search import has_feature
 from projections.rooms.queries.timetable import DAY_MINUTES
 
-PARAMETERS: Final = ("q", "aula", "edificio", "puestos", "necesita", "desde", "hasta")
+_PARAMETERS: Final = ("q", "aula", "edificio", "puestos", "necesita", "desde", "hasta")
 NOW: Final = "ahora"
 """The value of `desde` for the current time, so that a bookmark or an old page still finds what is free now."""
 
@@ -65,6 +66,15 @@ def day_filter(params: QueryParams, translate: Translations, now: datetime) -> D
         errors=errors,
         is_for_now=is_for_now,
     )
+
+
+def filters_for_links(params: QueryParams) -> list[tuple[str, str]]:
+    """Return the filters that a page repeats in dozens of links, without more text than any room could match."""
+    filters = []
+    for name in _PARAMETERS:
+        values = params.getlist(name)[:LABELS_MAX] if name == "necesita" else [params.get(name, "")]
+        filters += [(name, value[:TEXT_CHARS_MAX]) for value in values if value]
+    return filters
 
 
 def _interval_from(now: datetime) -> tuple[int, int]:

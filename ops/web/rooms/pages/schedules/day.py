@@ -22,7 +22,7 @@ from ops.text.meeting_times import time_range_in_words
 from ops.web.rooms.pages.administration.first_steps import first_steps
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
-from ops.web.views.day_filter import NOW, PARAMETERS, DayFilter, day_filter
+from ops.web.views.day_filter import NOW, DayFilter, day_filter, filters_for_links
 from ops.web.views.links import booking_url, format_time_input, url_with_query
 from ops.web.views.paging import parse_page_number
 from ops.web.views.room_map import RoomMapBuilder
@@ -274,8 +274,7 @@ def _search_result_in_words(context: ScheduleContext, search: DayFilter, count: 
 
 def _day_grid_url(request: Request, context: ScheduleContext, day: date | None = None, **changes: str) -> str:
     """Return the URL of the grid for its own date or another, with the same filters except for `changes`."""
-    kept = set(PARAMETERS) - changes.keys()
-    filters = [(name, value) for name, value in request.query_params.multi_items() if name in kept and value]
+    filters = [(name, value) for name, value in filters_for_links(request.query_params) if name not in changes]
     filters += changes.items()
     url = context.url(context.builder.audience.day_path, day)
     separator = "&" if "?" in url else "?"
