@@ -17,6 +17,7 @@ from projections.rooms.directory import events as directory
 from projections.rooms.directory.grants import Grant
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.requirements import FLAT_FIELDS, InstructorPeriod, Requirements
+from projections.rooms.domain.section_titles import OTHER_TITLES
 from projections.rooms.event_encoding import Stamp, has_stamp, has_suffix
 
 
@@ -72,7 +73,7 @@ def _fields(not_personal: str = "", **others: Content) -> dict[str, Content]:
     return dict.fromkeys(not_personal.split(), NOT_PERSONAL) | others
 
 
-DETAILS: Final = ByKey({"title": TITLE, "instructor": NAME}, default=TEXT)
+DETAILS: Final = ByKey({"title": TITLE, OTHER_TITLES: TITLE, "instructor": NAME}, default=TEXT)
 
 _ORIGIN_FACTS: Final = (
     "beside_classes", "dates", "first", "hours", "id", "last", "members", "needs", "replaces", "room", "room_counts",

@@ -30,6 +30,7 @@ from projections.rooms.domain.catalog import SEATS_MAX, Catalog
 from projections.rooms.domain.instructors import combined_times, with_instructors
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.requirements import FURTHER_NAMES_MAX, Requirements, section_name
+from projections.rooms.domain.section_titles import format_other_titles, with_other_titles
 from projections.rooms.planning.connected_groups import connected_groups
 from projections.rooms.planning.import_ids import TransactionIds
 from projections.rooms.planning.imported_request import ImportedRequest
@@ -296,7 +297,7 @@ def _linked_groups(pairs: Iterable[tuple[int, int]]) -> Iterator[list[int]]:
 def build_combined_request(
     members: Sequence[ImportedRequest], students: int, capacity: int, ids: TransactionIds
 ) -> ImportedRequest:
-    """Return one request for several sections, with the name, row id and details of the first.
+    """Return one request for several sections, with the name, row id and details of the first, and every title.
 
     Each section's limit often counts the whole class, so the sum is capped at the `capacity` of the room that they
     shared before (0 if unknown), but never below the largest section or the `students` who are really enrolled.
@@ -325,6 +326,8 @@ def build_combined_request(
     transaction_id = ids.id_of(ParsedRequestRow(first.faculty_id, first.program, first.classrooms, first.labs, id_fit))
     preferences = dict.fromkeys(label for requirements in all_requirements for label in requirements.wishes)
     ids_by_name = {member.names[0]: member.stored_row_id for member in reversed(members)}
+    titles = {member.names[0]: member.requirements.title for member in reversed(members)}
+    fit = with_other_titles(fit, format_other_titles(fit, titles))
     return first._replace(
         line=min(member.line for member in members),
         transaction_id=transaction_id,

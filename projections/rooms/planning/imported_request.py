@@ -7,6 +7,7 @@ from projections.rooms.domain.headcount import headcount_as_seats, with_headcoun
 from projections.rooms.domain.meeting_times import Hours, Weeks, is_weekly
 from projections.rooms.domain.origin import short_digest
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
+from projections.rooms.domain.section_titles import OTHER_TITLES
 
 CALENDAR_DATES: Final = "calendar_dates"
 """In `ImportedRequest.stated` if the list gives dates instead of weeks."""
@@ -106,6 +107,11 @@ class ImportedRequest(NamedTuple):
 
     def has_stated_field(self, field: str) -> bool:
         return self.stated is None or field in self.stated
+
+    def has_detail_column(self, name: str) -> bool:
+        """Return whether the list has a column for a detail. The column of titles also gives OTHER_TITLES."""
+        columns = (name, "title") if name == OTHER_TITLES else (name,)
+        return any(f"details.{column}" in (self.stated or ()) for column in columns)
 
 
 def shorten_row_id(row_id: str) -> str:

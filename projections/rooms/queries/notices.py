@@ -13,6 +13,7 @@ from projections.rooms.domain.effects import BookingEffect, effect_between
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.periods import NEVER, Times
+from projections.rooms.domain.section_titles import with_other_titles
 from projections.rooms.domain.term_rules import REQUESTER_ROLE, owner_of
 from projections.rooms.events import is_operator
 from projections.rooms.history.booking import Booking, BookingStep
@@ -287,6 +288,8 @@ def _classify_change(change: BookingStep, now: Moment) -> str | None:
 
 def is_visible(effect: BookingEffect) -> bool:
     """Return whether people would notice an effect. An import also updates fields that only record a booking's row."""
-    old, new = effect.old_requirements, effect.requirements
+    # The first import after an upgrade adds the other titles of all cross-listed classes, which changes no class.
+    old = with_other_titles(effect.old_requirements, "")
+    new = with_other_titles(effect.requirements, "")
     has_new_values = (old.seats, old.name, old.needs, old.details) != (new.seats, new.name, new.needs, new.details)
     return bool(effect.removed or effect.added or effect.moved) or has_new_values

@@ -23,6 +23,7 @@ from projections.rooms.domain.name_matching import name_sort_key
 from projections.rooms.domain.periods import ALWAYS, WHOLE_DAYS, Times
 from projections.rooms.domain.requested_dates import seats_during, spans_overlapping
 from projections.rooms.domain.requirements import EVENTS_PROGRAM, Requirements, section_name
+from projections.rooms.domain.section_titles import other_titles
 from projections.rooms.domain.term_rules import REQUESTS_PROGRAM
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CLOSED, CONFIRMED, HELD
@@ -187,6 +188,10 @@ def titles_of_courses(bookings: Iterable[Booking]) -> dict[str, str]:
         titles[booking.program] = booking.requirements.title or titles.get(booking.program, "")
         for name in sorted(_course_names(booking.requirements.also)):
             titles.setdefault(name, "")
+        for name, title in other_titles(booking.requirements).items():
+            [course] = _course_names([name])
+            if course != booking.program:
+                titles[course] = title
     return {name: titles[name] for name in sorted(titles, key=name_sort_key)}
 
 

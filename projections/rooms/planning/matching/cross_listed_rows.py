@@ -6,6 +6,13 @@ from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.instructors import combined_times, with_instructors
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.section_titles import (
+    OTHER_TITLES,
+    format_other_titles,
+    other_titles,
+    section_title,
+    with_other_titles,
+)
 from projections.rooms.planning.import_ids import derive_next_id
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.matching.list_row import ListRow
@@ -48,6 +55,14 @@ def merge_cross_listed_rows(rows: Sequence[ListRow], booking: TermBooking) -> Li
     stated = lead.request.stated
     if stated is not None:
         stated = frozenset(field for field in stated if is_first or not field.startswith(DETAILS)) | {"seats"}
+    if listed_titles := _listed_titles(rows):
+        current = booking.outcome.fit
+        titles = other_titles(current) | listed_titles
+        # The class's title may come from another list, and decides which of the others differ.
+        details = dict(current.details) | dict(requirements.details)
+        text = format_other_titles(requirements._replace(details=tuple(details.items())), titles)
+        requirements = with_other_titles(requirements, text)
+        stated = stated and stated | {DETAILS + OTHER_TITLES}
     request = lead.request._replace(
         faculty_id=booking.request.faculty_id, program=booking.request.program, fit=requirements, stated=stated
     )
@@ -67,6 +82,15 @@ def merge_cross_listed_rows(rows: Sequence[ListRow], booking: TermBooking) -> Li
         meanings=lead.origin.meanings,
     )
     return ListRow(lead.index, request, booking.names, origin, booking)
+
+
+def _listed_titles(rows: Sequence[ListRow]) -> dict[str, str]:
+    titles = {}
+    for row in rows:
+        requirements = row.request.requirements
+        if requirements.title or row.request.has_detail_column("title"):
+            titles.update({name: section_title(requirements, name) for name in row.names})
+    return titles
 
 
 def row_of_booking(booking: TermBooking, index: int) -> ListRow:
@@ -89,11 +113,14 @@ def without_members(row: ListRow, members: Collection[Section], listed: Sequence
     names = tuple(row.names[position] for position in positions)
     sizes = tuple(origin.members[position] for position in positions if origin.members)
     seats = min(origin.seats, sum(seats for _, seats in sizes)) if sizes else origin.seats
-    if positions[0] > 0:  # the next member names the class, which has no id or title of that member
+    titles = other_titles(requirements)
+    if positions[0] > 0:  # the next member names the class, which has no id of that member
         program, _, group = names[0].rpartition(" ") if requirements.group and " " in names[0] else (names[0], "", "")
-        instructor = tuple(pair for pair in requirements.details if pair[0] == "instructor")
+        details = tuple(pair for pair in requirements.details if pair[0] == "instructor")
+        if names[0] in titles:
+            details += (("title", titles[names[0]]),)
         own = ImportedRequest(
-            0, "", sections[positions[0]][0], program, 0, 0, Requirements(group=group, details=instructor)
+            0, "", sections[positions[0]][0], program, 0, 0, Requirements(group=group, details=details)
         )
         own = next((each.request for each in listed if each.names[0] == names[0]), own)
         request = request._replace(
@@ -101,5 +128,6 @@ def without_members(row: ListRow, members: Collection[Section], listed: Sequence
         )
         requirements = requirements._replace(group=own.requirements.group, details=own.requirements.details)
         origin = origin._replace(name="", row_id="")
-    request = request._replace(fit=requirements._replace(seats=seats, also=names[1:], name=origin.name))
+    requirements = requirements._replace(seats=seats, also=names[1:], name=origin.name)
+    request = request._replace(fit=with_other_titles(requirements, format_other_titles(requirements, titles)))
     return ListRow(row.index, request, names, origin._replace(members=sizes if names[1:] else ()))

@@ -6,6 +6,7 @@ from dataclasses import replace
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.origin import KEPT, Origin
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.section_titles import OTHER_TITLES
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.matching.list_row import ListRow
 from projections.rooms.planning.matching.regrouping import sections_of
@@ -28,6 +29,8 @@ def with_kept_values(row: ListRow, bookings: Sequence[TermBooking]) -> ListRow:
     if old := next((booking.outcome.fit for booking in bookings if booking.names[0] == row.names[0]), None):
         values["wishes"] = listed.wishes if is_stated("wishes") else listed.wishes or old.wishes
         details = {name: text for name, text in old.details if not is_stated(DETAILS + name)}
+        if row.request.has_detail_column(OTHER_TITLES) or not row.names[1:]:
+            details.pop(OTHER_TITLES, None)
         values["details"] = tuple(sorted((details | dict(listed.details)).items()))
     counts = [values.pop(name, None) for name in ("classrooms", "labs")]
     request = row.request._replace(fit=row.request.requirements._replace(**values))

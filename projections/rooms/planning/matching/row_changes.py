@@ -176,7 +176,7 @@ class RowDifferences:
             new_details = dict(new.details)
             old_details = dict(old.details)
             for name in sorted(new_details.keys() | old_details.keys()):
-                is_stated = name in new_details or DETAILS + name in (request.stated or ())
+                is_stated = name in new_details or request.has_detail_column(name)
                 if is_stated and new_details.get(name) != old_details.get(name) and _is_listed_detail(name, booking):
                     fields.append(DETAILS + name)
         return fields
