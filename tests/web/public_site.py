@@ -1,7 +1,9 @@
 """The public timetable of a `SpringCampus`, without a cluster."""
 
 import asyncio
+import re
 from dataclasses import replace
+from html import unescape
 from typing import NamedTuple
 from urllib.parse import quote, unquote, urlsplit
 
@@ -70,6 +72,23 @@ class PublicSite:
         headers = {name.decode(): value.decode() for name, value in messages[0]["headers"]}
         all_headers = tuple(messages[0]["headers"])
         return Reply(messages[0]["status"], headers.get("location", ""), text, headers.get("etag", ""), all_headers)
+
+
+def targets_in(reply):
+    """Return the URLs of a page's links, forms and files, or of a redirect."""
+    urls = [reply.location, *re.findall(r'\b(?:href|src|action)="([^"]*)"', reply.text)]
+    return [unescape(url).removeprefix("webcal://localhost") for url in urls if url and not url.startswith("#")]
+
+
+def crawl(site, urls):
+    """Return the replies to these URLs and to all that they lead to, except for other dates than DAY."""
+    replies, waiting = {}, list(urls)
+    while waiting:
+        url = waiting.pop()
+        if url not in replies and set(re.findall(r"fecha=([\d-]+)", url)) <= {DAY}:
+            replies[url] = site.send(url)
+            waiting += targets_in(replies[url])
+    return replies
 
 
 def campus_with(secret, seats):

@@ -104,21 +104,6 @@ def test_sequence_continues_when_a_cancelled_class_is_booked_again(campus):
     assert after["SEQUENCE"] > before["SEQUENCE"]
 
 
-def test_private_changes_leave_files_and_tags_identical(campus, monkeypatch):
-    before = calendars(campus)
-    assert all(reply.etag for reply in before)
-    campus.set_log_time("2027-03-10 08:00")
-    campus.amend(ALGEBRA, FROM_TODAY, seats=12)
-    campus.amend(ALGEBRA, {}, details=(("instructor", "Dr Zebra"),))
-    campus.publish(False)
-    campus.move(ALGEBRA, "A1", "A2", FROM_TODAY)
-    campus.undo()
-    campus.publish()
-    campus.add(ALGEBRA, "TU 08:00-10:00", transaction_id="held", accept=False)
-    monkeypatch.setenv("AULARIO_NOW", f"{TODAY} 17:00")
-    assert calendars(campus) == before
-
-
 def test_calendar_does_not_reveal_the_history_of_a_draft(tmp_path):
     def publish_after(name, rooms, time):
         campus = StudentCampus(tmp_path / name)

@@ -1,6 +1,5 @@
 """The public timetable shows titles, times and rooms, and leads to nothing else."""
 
-import re
 from html import unescape
 
 import pytest
@@ -10,7 +9,7 @@ from ops.cluster.sign_in_codes import create_sign_in_code
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from tests.api.page_routes import routes_of, urls_of
 from tests.unit.rooms.spring_campus import TODAY, SpringCampus
-from tests.web.public_site import DAY, PublicSite, campus_with
+from tests.web.public_site import DAY, PublicSite, campus_with, crawl, targets_in
 
 WITHOUT_SIGN_IN = {"/entrar", "/entrar/oidc", "/entrar/oidc/callback", "/salir", "/idioma", "/calendario/{code}.ics"}
 """The routes outside /horario that need no session, whether or not the timetable is public."""
@@ -24,23 +23,6 @@ def clock(monkeypatch):
 @pytest.fixture
 def site(tmp_path):
     return PublicSite(campus_with("Zebra", 7), tmp_path)
-
-
-def targets_in(reply):
-    """Return the URLs of a page's links, forms and files, or of a redirect."""
-    urls = [reply.location, *re.findall(r'\b(?:href|src|action)="([^"]*)"', reply.text)]
-    return [unescape(url).removeprefix("webcal://localhost") for url in urls if url and not url.startswith("#")]
-
-
-def crawl(site, urls):
-    """Return the replies to these URLs and to all that they lead to, except for other dates than DAY."""
-    replies, waiting = {}, list(urls)
-    while waiting:
-        url = waiting.pop()
-        if url not in replies and set(re.findall(r"fecha=([\d-]+)", url)) <= {DAY}:
-            replies[url] = site.send(url)
-            waiting += targets_in(replies[url])
-    return replies
 
 
 def test_visitor_sees_courses_titles_times_and_rooms(site):
@@ -107,7 +89,7 @@ def test_no_timetable_route_answers_unless_the_setting_is_on(site, tmp_path):
     routes = set(routes_of(site.parts)) - set(routes_of(private.parts))
     assert {path for _, path in routes} > {"/horario", "/horario/semana"}
     for method, path in routes:
-        assert path.startswith("/horario") and (method == "GET" or path == "/horario/idioma")
+        assert path.startswith("/horario") and (method == "GET" or path in ("/horario/idioma", "/horario/guardado"))
         for url in urls_of(path, {"rest": ["static/style.css"], "name": ["use/student.md"]}):
             reply = private.send(url, method)
             assert (reply.status, reply.location.startswith("/entrar?"), reply.text) == (303, True, "")

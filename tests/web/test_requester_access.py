@@ -60,6 +60,8 @@ WITHOUT_SESSION = {
     "GET /horario/ayuda/{name:path}",
     "GET /horario/{rest:path}",
     "POST /horario/idioma",
+    "GET /horario/guardado",
+    "POST /horario/guardado",
 }
 """The routes that are public or have their own secrets. They treat a requester like a stranger."""
 

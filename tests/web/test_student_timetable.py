@@ -2,6 +2,7 @@
 
 import pytest
 
+from ops.web.views import class_search
 from projections.rooms.commands import Amendment, Release
 from tests.unit.rooms.spring_campus import FROM_TODAY, OPERATOR, TODAY, on
 from tests.web.student_campus import StudentCampus, parse
@@ -36,11 +37,33 @@ def test_student_adds_sections_from_the_search_and_removes_one(campus):
     assert week.link("Remove Latin B")["href"] == "/horario"
 
 
+def test_opened_class_enters_the_search_only_after_it_is_added(campus):
+    def carried(week):
+        return [field["value"] for field in week.find_all(".site-search [name=grupo]")]
+
+    opened = campus.follow(campus.search("algebra").link("Algebra A"))
+    assert carried(opened) == carried(campus.follow(opened.find("[rel=next]"))) == []
+    added = campus.follow(opened.find("#keep:not([hidden])"))
+    date_form = {field["name"]: field["value"] for field in added.find_all("#day-filter input")}
+    weeks = [campus.follow(added.find(link)) for link in ("[rel=next]", "#home-week")]
+    for week in (added, parse(campus.get("/semana", **date_form)), *weeks):
+        assert carried(week) == ["Algebra A~spring~1"]
+
+
+def test_exams_come_last_even_if_the_results_are_cut_off(campus, monkeypatch):
+    monkeypatch.setattr(class_search, "CLASSES_MAX", 2)
+    campus.add("Algebra 0", transaction_id="exam", dates=(("2027-03-11", 600, 660),), details=(("title", "Final"),))
+    campus.add("Algebra 0", "FR 12:00-13:00")
+    assert campus.search("algebra").texts(".add-class") == ["Add Algebra A", "Add Algebra 0"]
+
+
 def test_cached_search_does_not_show_another_students_timetable(campus):
     for other in ("Latin B", "Botany A"):
         href = campus.search("algebra", other).link("Add Algebra A")["href"]
         assert href == f"/horario/semana?grupo={other.replace(' ', '+')}&grupo=Algebra+A~spring~1"
-    assert campus.search("algebra").link("Add Algebra A")["href"] == "/horario/semana?grupo=Algebra+A~spring~1"
+    assert (
+        campus.search("algebra").link("Add Algebra A")["href"] == "/horario/semana?grupo=Algebra+A~spring~1&propio=si"
+    )
     assert campus.search("algebra", "Algebra A").texts("#classes li > a") == ["In my timetable"]
 
 
@@ -84,7 +107,7 @@ def test_cross_listed_sections_appear_once(campus):
     names = "Latin B", "Classics C", "Algebra A", "Algebra A"
     week = campus.week(*names)
     assert week.texts(".entry b") == ["Algebra A", "Algebra A", "Latin B"]
-    assert week.link("Remove Latin B / Classics C")["href"] == "/horario/semana?grupo=Algebra+A"
+    assert week.link("Remove Latin B / Classics C")["href"] == "/horario/semana?grupo=Algebra+A&propio=si"
     assert len(campus.events(*names)) == len(campus.events("Latin B")) + len(campus.events("Algebra A"))
     assert campus.search("classics").texts(".add-class") == ["Add Classics C"]
 

@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 
 from ops.services.calendars.class_chains import ClassChain, TermChains, is_short_booking, members_of, term_chains
 from ops.services.calendars.class_exams import find_exams, is_exam_in
-from ops.services.calendars.class_keys import find_class_by_key
+from ops.services.calendars.class_keys import PublishedClass, classes_of_booking, find_class_by_key
 from ops.services.calendars.published_bookings import is_announcement, shown_versions
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.periods import ALWAYS, Times
@@ -48,6 +48,17 @@ def _classes_named(chains: TermChains, bookings: Sequence[Booking], name: str) -
         position = booking.names.index(name) if name in booking.names else 0
         members += members_of(booking)[position : position + 1]
     return chains.chains_of(members)
+
+
+def classes_in_address(history: RequestHistory, address: str, numbers: Iterable[int]) -> list[PublishedClass]:
+    """Return the classes that a key or a bare name selects, given its `section_booking_numbers`. Exams are omitted."""
+    classes = {}
+    for booking in map(history.booking_by_number, sorted(numbers)):
+        for each in () if is_exam(history, booking) else classes_of_booking(history, booking):
+            is_selected = address in each.keys or any(key.startswith(f"{address}~{each.term}~") for key in each.keys)
+            if is_selected:
+                classes[each.key] = each
+    return list(classes.values())
 
 
 def is_exam(history: RequestHistory, booking: Booking) -> bool:

@@ -5,6 +5,7 @@ from collections.abc import Collection, Iterator
 from functools import lru_cache
 
 from ops.services.calendars.class_chains import ClassChain, ClassMember, TermChains, is_short_booking, members_of
+from ops.services.calendars.published_bookings import was_shown
 from ops.services.calendars.section_lists import means_all_sections, parse_section_list
 from projections.rooms.domain.name_matching import name_key
 from projections.rooms.history.booking import Booking
@@ -49,19 +50,22 @@ class _CourseSections:
         self._course = course
         self._exams: dict[str, list[tuple[Booking, set[ClassChain]]]] = {}
         bookings = [each for each in chains.history.candidates_by_name(chains.term, [course]) if self._has_course(each)]
-        self._classes = chains.chains_of(member for booking in bookings for member in members_of(booking))
-        self._regular = {chain for chain in self._classes if not chain.is_short}
-        self._ended = {chain for chain in self._classes if chain.has_ended}
+        self._classes = chains.chains_of(
+            member for booking in filter(self._is_shown, bookings) for member in members_of(booking)
+        )
+        shown = {chain: self._shown_part(chain) for chain in self._classes}
+        self._regular = {chain for chain in self._classes if not shown[chain].is_short}
+        self._ended = {chain for chain in self._classes if shown[chain].has_ended}
         self._by_crn = defaultdict[str, set[ClassChain]](set)
         self._by_name = defaultdict[str, set[ClassChain]](set)
         self._by_faculty = defaultdict[int, set[ClassChain]](set)
         faculties_by_name = defaultdict[str, set[int]](set)
         for chain in self._classes:
-            for member in chain.members:
+            for member in shown[chain].members:
                 self._by_faculty[member.faculty_id].add(chain)
                 if member.crn and chain in self._regular:
                     self._by_crn[member.crn].add(chain)
-            for member in chain.current_members:
+            for member in shown[chain].current_members:
                 for name in member.names:
                     self._by_name[name_key(name)].add(chain)
                 if chain in self._regular:
@@ -71,6 +75,13 @@ class _CourseSections:
 
     def _has_course(self, booking: Booking) -> bool:
         return self._course in _course_names(booking)
+
+    def _is_shown(self, booking: Booking) -> bool:
+        """A request that visitors never saw must not change their exams. Only staff see a draft, and see all of it."""
+        return not self._chains.history.is_published(self._chains.term) or was_shown(booking)
+
+    def _shown_part(self, chain: ClassChain) -> ClassChain:
+        return ClassChain([member for member in chain.members if self._is_shown(member.booking)])
 
     def is_regular(self, chain: ClassChain) -> bool:
         return chain in self._regular
@@ -134,7 +145,8 @@ class _CourseSections:
 
     def _members_named_then(self, name: str, exam: ClassMember) -> Iterator[ClassMember]:
         for member in self._chains.members_named(name):
-            if member.booking.number < exam.booking.number and name in member.at(exam.booking.number).names:
+            is_earlier = member.booking.number < exam.booking.number
+            if is_earlier and name in member.at(exam.booking.number).names and self._is_shown(member.booking):
                 yield member
 
 

@@ -11,7 +11,8 @@ from functools import lru_cache
 from typing import Final, NamedTuple
 
 from ops.services.calendars.class_chains import ClassChain, ClassMember, TermChains, members_of, term_chains
-from ops.services.calendars.published_bookings import shown_versions
+from ops.services.calendars.published_bookings import shown_versions, was_shown
+from projections.rooms.domain.section_titles import section_title
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CONFIRMED
 from projections.rooms.history.store import RequestHistory
@@ -38,7 +39,8 @@ class PublishedClass(NamedTuple):
     chain: ClassChain
 
     def is_selected_by(self, address: str) -> bool:
-        return address in self.keys or any(address in section_names(booking) for booking in self.chain.bookings)
+        named_bookings = (booking for booking in self.chain.bookings if address in section_names(booking))
+        return address in self.keys or any(map(was_shown, named_bookings))
 
 
 def classes_of_booking(history: RequestHistory, booking: Booking) -> list[PublishedClass]:
@@ -121,7 +123,7 @@ class _TermKeys:
         names = dict.fromkeys(version.name for version in versions)
         keys = {name: f"{name}~{term}~{self.ordinals(name)[chain]}" for name in names}
         present = max(versions, key=_recency)
-        title = "" if present.position else present.booking.requirements.title
+        title = section_title(present.booking.requirements, present.name)
         return PublishedClass(keys[present.name], tuple(keys.values()), present.name, title, term, chain)
 
     def _shown(self, member: ClassMember) -> Iterator[ClassMember]:

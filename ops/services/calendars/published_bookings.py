@@ -24,6 +24,13 @@ def shown_versions(history: RequestHistory, booking: Booking) -> Iterator[Bookin
             yield version
 
 
+def was_shown(booking: Booking) -> bool:
+    """Return whether visitors have ever seen a booking of a published term."""
+    history = booking.history
+    assert isinstance(history, RequestHistory)
+    return booking.state == CONFIRMED or any(shown_versions(history, booking))
+
+
 def _is_open_announcement(history: RequestHistory, version: Booking) -> bool:
     """A denial that was replaced while its term was a draft has never been shown."""
     return is_announcement(version) and all(each.number > version.seq for each in history.successors_of([version]))

@@ -20,6 +20,7 @@ from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.name_matching import name_sort_key, search_key
 from projections.rooms.domain.periods import Times
+from projections.rooms.domain.section_titles import other_titles
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CLOSED, CONFIRMED, DENIED, HELD
 from projections.rooms.history.store import RequestHistory
@@ -53,6 +54,7 @@ class FoundClass(NamedTuple):
     day: date | None = None
     has_phrase: bool = False
     classes: Sequence[PublishedClass] = ()
+    is_exam: bool = False
 
     def is_in(self, timetable: Collection[str]) -> bool:
         """Return whether a student's timetable has it, under a key or a bare name."""
@@ -62,7 +64,7 @@ class FoundClass(NamedTuple):
 def find_classes(
     history: RequestHistory, context: ScheduleContext, text: str, cache: VersionedCache
 ) -> tuple[list[FoundClass], int]:
-    """Return the best matches, those that meet soonest first, and the number of further ones."""
+    """Return the best matches, those that meet soonest first and exams last, and the number of further ones."""
     wanted = search_key(text)
     audience = context.builder.audience
 
@@ -75,6 +77,9 @@ def find_classes(
     def relevance(booking: Booking) -> tuple[object, ...]:
         return not search_key(booking.name).startswith(wanted), not has_phrase(booking), name_sort_key(booking.name)
 
+    def rank(found: FoundClass) -> tuple[bool, bool, bool, float]:
+        return found.is_exam, search_key(found.name) != wanted, not found.has_phrase, _days_until(found, context.today)
+
     bookings = []
     for term in _searched_terms(history, context):
         matches = list(filter(is_match, reversed(history.candidates_by_text(term, text))))
@@ -83,23 +88,29 @@ def find_classes(
         numbers = make_up_numbers(history, visible) - {booking.number for booking in visible}
         make_ups = [history.booking_by_number(number) for number in sorted(numbers)]
         bookings += visible + _visible_bookings(history, make_ups, audience)
-    bookings.sort(key=relevance)
+    exam_numbers = {booking.number for booking in bookings if is_exam(history, booking)}
+    bookings.sort(key=lambda booking: (booking.number in exam_numbers, relevance(booking)))
     classes = []
     for booking in bookings[:CLASSES_MAX]:
         found = cache.get(("class", context.cache_key, booking.number), partial(_describe_class, context, booking))
-        found = found._replace(has_phrase=has_phrase(booking), classes=_classes_to_add(history, booking, text))
+        found = found._replace(has_phrase=has_phrase(booking), is_exam=booking.number in exam_numbers)
+        if not found.is_exam:  # an exam comes with its class
+            found = found._replace(classes=_classes_to_add(history, booking, text))
         # A booking whose meetings were all cancelled matters only while people may still go to one.
         if not booking.is_restorable or (found.day is not None and found.day >= context.today):
             classes.append(found)
-    classes.sort(
-        key=lambda found: (search_key(found.name) != wanted, not found.has_phrase, _days_until(found, context.today))
-    )
+    classes.sort(key=rank)
     return classes, max(len(bookings) - CLASSES_MAX, 0)
 
 
 def _classes_to_add(history: RequestHistory, booking: Booking, text: str) -> list[PublishedClass]:
-    """Put the cross-listed name that was searched first: the student's lab may have only that name."""
-    return sorted(classes_of_booking(history, booking), key=lambda each: search_key(text) not in search_key(each.name))
+    """Put the cross-listed section that was searched first: the student's lab may have only its name."""
+
+    def rank(section: PublishedClass) -> tuple[bool, bool]:
+        has_name = search_key(text) in search_key(section.name)
+        return not has_name, not matches_all_words(text, (section.name, section.title))
+
+    return sorted(classes_of_booking(history, booking), key=rank)
 
 
 def _days_until(found: FoundClass, today: date) -> float:
@@ -122,7 +133,7 @@ def _searched_terms(history: RequestHistory, context: ScheduleContext) -> list[s
 
 def _searched_texts(booking: Booking, audience: Audience) -> Iterator[str]:
     requirements = booking.requirements
-    yield from (booking.name, requirements.title)
+    yield from (booking.name, requirements.title, *other_titles(requirements).values())
     if not booking.owner:  # the program of requesters' bookings is no name
         yield from (*booking.registered_names, *requirements.further_names)
     if not audience.is_public:
@@ -162,7 +173,8 @@ def _describe_class(context: ScheduleContext, booking: Booking) -> FoundClass:
         rooms = [booking.term.catalog.ids[placement.room] for placement in booking.placements]
         place = abbreviate_room_ids(list(dict.fromkeys(rooms))) or translate("search.no_room")
         lines = [MeetingLine(meetings_in_words(times, translate) or translate("week.all_day"), place, not rooms)]
-    title = "" if booking.requirements.title == booking.name else booking.requirements.title
+    titles = dict.fromkeys((booking.requirements.title, *other_titles(booking.requirements).values()))
+    title = " / ".join(each for each in titles if each not in ("", booking.name))
     if booking.term.name != context.term and not is_year(context.terms.history, booking.term.name):
         title = " · ".join(filter(None, (title, booking.term.name)))
     return FoundClass(booking.full_name, title, _class_url(context, booking), lines, day)

@@ -8,7 +8,8 @@ from datetime import date
 from functools import cache, partial
 from typing import NamedTuple
 
-from ops.services.calendars.class_keys import find_class_by_key, name_in_address
+from ops.services.calendars.class_bookings import classes_in_address
+from ops.services.calendars.class_keys import name_in_address
 from ops.web.views.class_meetings import ClassMeetings, NextMeeting
 from ops.web.views.links import SECTION
 from ops.web.views.schedule_blocks import Block
@@ -21,7 +22,8 @@ class SubjectWeek(NamedTuple):
 
     address       its value in the query string: a name, or the key of a class
     name          its present name
-    title         only for a key
+    title         only for a section
+    aliases       the present name and the keys of a section's classes; empty for an exam
     requests      the numbers of its bookings
     nearest_day   if the week has no meeting, the date of the next one or else of the last one
     next_meeting  only for a section
@@ -31,6 +33,7 @@ class SubjectWeek(NamedTuple):
     address: str
     name: str
     title: str
+    aliases: tuple[str, ...]
     requests: frozenset[int]
     blocks: Mapping[date, Sequence[Block]]
     nearest_day: date | None
@@ -87,13 +90,16 @@ class ClassWeek:
         if self._kind == SECTION and (next_meeting := meetings.next_meeting()) is None:
             last_day = meetings.nearest_day(context.today)
             is_over = last_day is not None and last_day < context.today
-        shown_name, title = name, ""
+        shown_name = name
+        classes = []
         if self._kind == SECTION:
             history = context.terms.history
             shown_name = name_in_address(history, name)
-            title = found.title if (found := find_class_by_key(history, name)) else ""
+            classes = classes_in_address(history, name, meetings.request_numbers)
+        title = " / ".join(dict.fromkeys(each.title for each in classes if each.title))
+        aliases = tuple(alias for each in classes for alias in (each.name, *each.keys))
         return SubjectWeek(
-            name, shown_name, title, meetings.request_numbers, blocks, nearest_day, next_meeting, is_over
+            name, shown_name, title, aliases, meetings.request_numbers, blocks, nearest_day, next_meeting, is_over
         )
 
     @property

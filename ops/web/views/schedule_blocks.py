@@ -21,6 +21,7 @@ from ops.web.views.word_search import matches_all_words
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
 from projections.rooms.domain.name_matching import search_key
+from projections.rooms.domain.section_titles import further_sections_with_titles
 from projections.rooms.domain.term_rules import FACULTY_ROLE
 from projections.rooms.queries.dated_schedule import (
     CANCELLED,
@@ -167,7 +168,7 @@ class BlockBuilder:
     def matches_search(self, meeting: ScheduledMeeting) -> bool:
         """Return whether the searched text occurs in what the audience may know about a meeting."""
         requirements = meeting.requirements
-        texts = [meeting.name, *requirements.also, requirements.title]
+        texts = [meeting.name, *further_sections_with_titles(requirements), requirements.title]
         if matches_all_words(self.search_text, texts):
             return True
         if not self.audience.is_public:
@@ -242,7 +243,8 @@ class BlockBuilder:
         label, title = meeting.name, "" if requirements.title == meeting.program else requirements.title
         if meeting.is_single_date and title:
             label, title = title, label
-        details = [meeting.room.id if meeting.room and meeting.room != row_room else "", title, *requirements.also]
+        details = [meeting.room.id if meeting.room and meeting.room != row_room else "", title]
+        details += further_sections_with_titles(requirements)
         if self.schedule.calendar is None and (weeks := requirements.weeks):
             details.insert(0, translate("week.some", count=weeks.bit_count(), weeks=weeks_in_words(weeks)))
         if not self.audience.is_public:

@@ -30,7 +30,7 @@ from ops.web.views.schedule_blocks import (
     position_css_classes,
 )
 from ops.web.views.schedule_context import ScheduleContext, schedule_context
-from ops.web.views.timetable_address import requested_subject
+from ops.web.views.timetable_address import is_own_timetable, requested_subject, timetable_fields
 from ops.web.views.versioned_cache import NO_CACHE, VersionedCache
 from projections.rooms.domain.catalog import Room
 from projections.rooms.history.columns import CLOSED, CONFIRMED, HELD
@@ -113,6 +113,8 @@ def render_week_page(
         edit_url = offered_edit_url(request, history, listing_term, name, str(context.day))
         if listing_term != term:
             closure_fields |= {"periodo": listing_term, "desde": str(max(context.day, context.terms.now.date()))}
+    added_sections = timetable if timetable and is_own_timetable(request) else ()
+    subject_fields = timetable_fields(added_sections) if added_sections else {kind: names}
     calendar_url = url_with_query(
         f"{audience.week_path}.ics", {"periodo": context.term_parameter and term, kind: names}
     )
@@ -127,9 +129,11 @@ def render_week_page(
         name=name,
         room=room,
         rename_note=rename_note,
-        subject={kind: names},
+        subject=subject_fields,
         classes=classes if kind == SECTION else None,
         timetable=timetable,
+        added_sections=added_sections,
+        keep_url=context.url(audience.week_path, None, **timetable_fields(timetable)),
         has_rooms=partial(_has_rooms, history, classes) if classes else None,
         url_without=partial(_url_without_sections, context, names),
         calendar_url=calendar_url if status == 200 else "",
@@ -149,7 +153,7 @@ def render_week_page(
         previous=context.day - timedelta(weeks=1),
         following=context.day + timedelta(weeks=1),
         nearest_day=(classes and classes.nearest_day) or nearest_day(context.calendar, context.day),
-        home=_home_link(context, {kind: names}, classes.default_day if classes else context.terms.default_day),
+        home=_home_link(context, subject_fields, classes.default_day if classes else context.terms.default_day),
         in_words=partial(date_in_words, translate=translate, weekday=True),
     )
 
@@ -169,7 +173,7 @@ def _url_without_sections(context: ScheduleContext, names: Sequence[str], remove
     audience = context.builder.audience
     removed_names = {subject.address for subject in removed}
     remaining = [name for name in names if name not in removed_names]
-    return context.url(audience.week_path, None, grupo=remaining) if remaining else audience.day_path
+    return context.url(audience.week_path, None, **timetable_fields(remaining)) if remaining else audience.day_path
 
 
 def _home_link(context: ScheduleContext, subject: Mapping[str, Sequence[str]], default_day: date) -> HomeLink:

@@ -22,6 +22,7 @@ from ops.web.rooms.pages.schedules.dated_week import render_week_page
 from ops.web.rooms.pages.schedules.day import render_day_page
 from ops.web.rooms.pages.schedules.public_calendar import render_calendar_file
 from ops.web.rooms.pages.schedules.search import render_search_page
+from ops.web.rooms.pages.schedules.timetable_cookie import read_timetable_cookie, write_timetable_cookie
 from ops.web.routes import Access, PageRoute
 from ops.web.sessions import preferred_language, set_language_cookie
 from ops.web.views.links import SECTION, absolute_url
@@ -103,6 +104,8 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         PageRoute(PATH + manual.PATH, serve_guide, Access.PUBLIC),
         PageRoute(PATH + manual.PATH + "/{name:path}", serve_guide, Access.PUBLIC),
         PageRoute(f"{PATH}/idioma", set_language_cookie, Access.PUBLIC, methods=["POST"]),
+        PageRoute(f"{PATH}/guardado", read_timetable_cookie, Access.PUBLIC),
+        PageRoute(f"{PATH}/guardado", write_timetable_cookie, Access.PUBLIC, methods=["POST"]),
         PageRoute(PATH + "/{rest:path}", serve_static_or_404, Access.PUBLIC),
     ]
 

@@ -14,7 +14,7 @@ from ops.web.views.links import BUILDING, INSTRUCTOR, PROGRAM, ROOM, SECTION, ur
 from ops.web.views.room_map import RoomMapBuilder
 from ops.web.views.schedule_blocks import Audience
 from ops.web.views.schedule_context import ScheduleContext, schedule_context
-from ops.web.views.timetable_address import SECTIONS_MAX, requested_sections
+from ops.web.views.timetable_address import SECTIONS_MAX, requested_sections, timetable_fields
 from ops.web.views.versioned_cache import NO_CACHE, VersionedCache
 from ops.web.views.word_search import matches_all_words
 from projections.rooms.domain.catalog import Catalog
@@ -71,7 +71,8 @@ def render_search_page(
 
     def timetable_url(*added: str) -> str:
         # Without a date, the address follows the calendar.
-        return url_with_query(audience.week_path, {"periodo": context.term_parameter, SECTION: (*timetable, *added)})
+        fields = timetable_fields((*timetable, *added))
+        return url_with_query(audience.week_path, {"periodo": context.term_parameter, **fields})
 
     return render_template(
         request,
@@ -81,6 +82,7 @@ def render_search_page(
         search_text=text,
         results=results,
         timetable=timetable,
+        added_sections=timetable,
         timetable_url=timetable_url(),
         is_timetable_full=len(timetable) == SECTIONS_MAX,
         add_url=timetable_url,
