@@ -540,8 +540,8 @@ WEB: Mapping[str, ConfigKey] = {
     "people": ConfigKey(
         _check_people,
         "table of name = list of principals",
-        "the principals that each signed-in user may act as. Unlisted users who sign in through a proxy can only "
-        'read. To make them lecturers instead, set `"*" = ["requester"]`',
+        "the principals that each signed-in user may act as. A proxy's users who have no role and teach no class are "
+        'visitors. To make them lecturers, set `"*" = ["requester"]`',
     ),
     "public_timetable": ConfigKey(
         _check_flag, "`true`, `false`", "whether anyone can see the timetable at `/horario` without signing in"

@@ -31,7 +31,7 @@ class Access(Enum):
     SIGNED_IN = auto()
     REQUESTERS = auto()
     STAFF = auto()
-    """Readers, coordinators and operators: every signed-in user who is not a requester."""
+    """Readers, coordinators and operators."""
     PROGRAMS = auto()
     """Staff who may book for the programs of some faculty."""
     FACULTIES = auto()
@@ -53,7 +53,7 @@ class Access(Enum):
                 return "operator" in kinds or "faculty" in kinds
             case Access.PROGRAMS:
                 return "program" in kinds
-        return self in (Access.STAFF, Access.SIGNED_IN)
+        return person.is_staff and self in (Access.STAFF, Access.SIGNED_IN)
 
     @property
     def includes_requesters(self) -> bool:

@@ -7,8 +7,7 @@ from contextlib import AbstractAsyncContextManager, AsyncExitStack, aclosing, as
 from dataclasses import dataclass, field
 from functools import cache, partial
 from pathlib import Path
-from typing import Any, Final, NamedTuple
-from urllib.parse import urlencode
+from typing import Any, Final
 from uuid import uuid4
 
 from jinja2 import ChoiceLoader, Environment, FileSystemLoader, PrefixLoader, StrictUndefined
@@ -39,6 +38,7 @@ from ops.web.error_pages import ErrorPages
 from ops.web.forked_workers import ForkedWorkerPool
 from ops.web.grant_forwarding import forward_grants_to_primary
 from ops.web.live_updates import Freshness, LiveUpdateHub, UpdatesMissed, freshness_to_dict
+from ops.web.navigation import NavigationEntry
 from ops.web.render_throttle import RenderThrottle
 from ops.web.request_limits import RequestLimitMiddleware
 from ops.web.requester_routes import RequesterRoutes
@@ -60,28 +60,6 @@ _TEMPLATE_OPTIONS: Final[dict[str, Any]] = {
 }
 
 
-class NavigationEntry(NamedTuple):
-    """A navigation link: its path and the translation key of its label.
-
-    `link` is the page below `path` that the entry opens, if that is not `path` itself. `is_visible_to` selects the
-    users who can use the page; the menu of others leaves it out. `other_paths` are pages outside `path` that belong to
-    the entry. An entry with `query` opens its page with these parameters, and is current only while the URL has them.
-    """
-
-    path: str
-    text: str
-    link: str = ""
-    is_visible_to: Callable[[SignedInUser], bool] = lambda _person: True
-    other_paths: tuple[str, ...] = ()
-    is_button: bool = False
-    query: tuple[tuple[str, str], ...] = ()
-
-    @property
-    def url(self) -> str:
-        path = self.link or self.path
-        return f"{path}?{urlencode(self.query)}" if self.query else path
-
-
 @dataclass(frozen=True, slots=True)
 class WebApp:
     """The pages of one application.
@@ -97,7 +75,8 @@ class WebApp:
     api                      serves everything under /api, without sessions
     university               the university's name, which the pages of all applications show
 
-    Requesters get `requester_navigation` instead of `navigation`.
+    Requesters get `requester_navigation` instead of `navigation`. `navigation_without_role` returns the pages that a
+    person without a role can still open.
     """
 
     name: str
@@ -113,6 +92,7 @@ class WebApp:
     public_path: str | None = None
     render_public_error: Page | None = None
     requester_navigation: Sequence[NavigationEntry] = ()
+    navigation_without_role: Callable[[SignedInUser], Sequence[NavigationEntry]] = lambda _person: ()
     university: str = ""
     help_path: str | None = None
 
@@ -162,7 +142,7 @@ def build_asgi_app(
         PageRoute("/", _redirect_home, Access.SIGNED_IN),
         PageRoute(sessions.STATUS, _serve_status, Access.PUBLIC),
         StreamRoute("/vivo", _stream_live_updates, Access.STAFF),
-        *build_sign_in_routes(render_template, timetable_path),
+        *build_sign_in_routes(render_template, timetable_path, partial(_navigation_without_role, parts)),
         *(route for part in parts for route in part.routes),
     ]
     check_access_declared(routes, partial(sessions.needs_session, exempt_prefixes=tuple(exempt_prefixes)))
@@ -256,6 +236,10 @@ def _navigation_entries(request: Request) -> list[NavigationEntry]:
     return sorted(entries, key=lambda entry: entry.is_button)
 
 
+def _navigation_without_role(parts: Sequence[WebApp], person: SignedInUser) -> list[NavigationEntry]:
+    return [entry for part in parts for entry in part.navigation_without_role(person)]
+
+
 def _current_entry(entries: Sequence[NavigationEntry], request: Request) -> NavigationEntry | None:
     """Return the entry with the longest path that contains the request's. Of several, the last one that matches."""
     path = request.url.path
@@ -322,7 +306,7 @@ def _template_environment(app_folders: tuple[tuple[str, Path], ...]) -> Environm
 @asynccontextmanager
 async def _lifespan(app: Starlette) -> AsyncIterator[None]:
     site: SiteContext = app.state.site
-    tasks = [asyncio.create_task(site.hub.run()), asyncio.create_task(forward_grants_to_primary(site.sessions.grants))]
+    tasks = [asyncio.create_task(site.hub.run()), asyncio.create_task(forward_grants_to_primary(site.sessions))]
     async with AsyncExitStack() as stack:
         for part in site.apps:
             if part.lifespan is not None:

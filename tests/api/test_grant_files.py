@@ -116,7 +116,7 @@ def test_changes_on_a_stopped_cluster_apply_here_at_once_and_are_forwarded_later
 def test_token_is_not_created_on_a_machine_without_a_server(directory):
     for server in config_in_force(directory).servers:
         shutil.rmtree(server.data)
-    refusal = aulario("web", "token", "new", "signs", "--dir", directory)
+    refusal = aulario("web", "token", "new", "signs", "--as", "auditor:local", "--dir", directory)
     assert (refusal.returncode, refusal.stdout) == (2, "")
     assert "on a server's machine" in refusal.stderr
 

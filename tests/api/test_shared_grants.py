@@ -71,7 +71,7 @@ def moved(browser, api):
 
 def test_session_token_and_feed_work_and_end_on_the_other_interface(api, other, operator, term):
     person = moved(operator.invite(term, "lector"), other)
-    token = api.run("web", "token", "new", term).strip()
+    token = api.run("web", "token", "new", term, "--as", "auditor:local").strip()
     feed = urlsplit(api.run("web", "calendar", "new", "B01-C01").strip()).path
 
     def statuses():

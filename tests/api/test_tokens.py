@@ -15,7 +15,7 @@ PAGE = "/sistema/programas"
 
 
 def test_a_token_works_until_it_is_revoked_and_only_its_hash_is_stored(api, term):
-    printed = api.run("web", "token", "new", term)
+    printed = api.run("web", "token", "new", term, "--as", "auditor:local")
     assert re.fullmatch(r"aulario_[\w-]{32}\n", printed)
     token = printed.strip()
     assert api.call("GET", "/rooms", token=token).status == 200
@@ -23,11 +23,17 @@ def test_a_token_works_until_it_is_revoked_and_only_its_hash_is_stored(api, term
     assert stat.S_IMODE((api.directory / "web/tokens").stat().st_mode) == 0o700
     [listed] = (row for row in api.rows("web", "token", "list") if row["name"] == term)
     assert (listed["as"], listed["created_by"]) == (["auditor:local"], invoking_user_name().name)
-    api.run("web", "token", "new", term, code=USAGE)
+    api.run("web", "token", "new", term, "--as", "auditor:local", code=USAGE)
     api.run("web", "token", "revoke", term)
     refused = api.call("GET", "/rooms", token=token)
     assert (refused.status, refused.headers["WWW-Authenticate"]) == (401, "Bearer")
     api.run("web", "token", "revoke", term, code=USAGE)
+
+
+def test_a_token_needs_a_role(api, term):
+    process = aulario("web", "token", "new", term, "--dir", api.directory)
+    assert (process.returncode, process.stdout) == (USAGE, "") and "add --as visitor" in process.stderr
+    assert api.tokens.named(term) is None
 
 
 def test_token_creation_fails_for_a_principal_without_a_local_key(api, term):

@@ -54,7 +54,9 @@ def main(events: int, idle_s: int) -> None:
         options = "--dir", str(directory), "--base-port", str(find_free_base_port()), "--faculties", "1"
         stack.enter_context(running_up(THIS, options))
         Client(THIS, directory).wait_until_ready()
-        new_token = THIS.start("web", "token", "new", "listener", "--dir", directory, stdout=subprocess.PIPE)
+        new_token = THIS.start(
+            "web", "token", "new", "listener", "--as", "auditor:local", "--dir", directory, stdout=subprocess.PIPE
+        )
         remote = web_base_url(config_in_force(directory)), new_token.communicate()[0].decode().strip()
         writer, web_pid = stack.enter_context(aulario.connect(directory)), read_process_ids(directory)["web"]
 

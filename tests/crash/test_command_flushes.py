@@ -100,7 +100,7 @@ def test_keys_tokens_and_links_are_flushed(root: Path) -> None:
     (root / public_key.name).write_bytes(public_key.read_bytes())
     run_and_check(root, "keys revoke operator:ana")
     run_and_check(root, f"keys allow {public_key.name}")
-    run_and_check(root, "web token new signs")
+    run_and_check(root, "web token new signs --as auditor:local")
     run_and_check(root, "web token revoke signs")
     run_and_check(root, "web link")
 

@@ -23,7 +23,7 @@ def interfaces(tmp_path):
 def test_reads_are_current_until_their_machine_is_cut_off(interfaces):
     machines, (lost, survivor) = interfaces.machines, interfaces.roles()
     assert interfaces.read_after_writes(10) == {"current": 10}
-    token = machines.run(survivor, "aulario web token new door").strip()
+    token = machines.run(survivor, "aulario web token new door --as auditor:local").strip()
     assert interfaces.call(lost, "GET", "/api/rooms", token=token)[0] == 200
 
     assert set(interfaces.read_during_failover(machines.unplug)) == {"current"}

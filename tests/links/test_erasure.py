@@ -118,7 +118,7 @@ def test_lecturer_is_erased_from_every_machine_and_the_cluster_goes_on(tmp_path,
         run("a", "aulario term dates 2026-2 2026-08-03 2026-11-28")
         run("a", "aulario term rules 2026-2 --open-to everyone")
         run("a", "aulario import courses.csv --faculty 1 --term 2026-2 --yes")
-        token = {"Authorization": f"Bearer {run('a', 'aulario web token new sis').strip()}"}
+        token = {"Authorization": f"Bearer {run('a', 'aulario web token new sis --as auditor:local').strip()}"}
         feed = re.search(r"/calendario/\S+", run("a", "aulario web calendar new A-2"))[0]
         with machines.on("a"):
             ana = sign_in("ana")

@@ -82,7 +82,7 @@ def test_a_browser_on_another_machine_signs_in_and_gets_live_updates(machines):
         book(machines, "b", "Astronomy")
         page.get_by_text("Astronomy").first.wait_for()
 
-    token = machines.run("a", "aulario web token new signs").strip()
+    token = machines.run("a", "aulario web token new signs --as auditor:local").strip()
     assert read_api("a", token)["rooms"]
     assert read_api("a", token, Host="rooms.example.edu:9680")["rooms"]
     assert machines.run("b", "aulario web calendar new --program Astronomy").startswith("https://10.0.0.12:9680/")

@@ -43,7 +43,7 @@ def test_forms_and_imports_avoid_a_machine_whose_server_hangs(campus):
     page = campus.open_form(campus.proxies.client(retries=False))
     os.kill(fetch_status(server.http)["pid"], signal.SIGSTOP)  # if it died, `up` would stop the web interface
     wait_for(lambda: campus.machines.status("b")["witness"]["primary"] == "b", "the failover")
-    campus.machines.run("b", "aulario web token new newer")  # an event that a's web interface cannot read
+    campus.machines.run("b", "aulario web token new newer --as visitor")  # an event that a's interface cannot read
     wait_for(lambda: (fetch_status(server.web_http) or {}).get("ready") is False, "an interface that is not ready")
 
     campus.submit_form(page)

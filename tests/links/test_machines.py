@@ -156,7 +156,7 @@ def test_grants_from_a_compromised_machine_are_revoked(machines):
     machines.install()
     grants = Grants(machines)
     grants.wait_until_accepted("b")
-    other_token = machines.run("b", "aulario web token new signs").strip()
+    other_token = machines.run("b", "aulario web token new signs --as auditor:local").strip()
 
     assert "is still running" in machines.attempt("b", "aulario replace-machine a").stderr
     assert "may still be the primary" in machines.attempt("b", "aulario replace-machine a --compromised").stderr

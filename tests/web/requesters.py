@@ -39,17 +39,17 @@ class ProxyClient(Client):
 
     def __init__(self, site: Site, user: str, path: str = "/", language: str = "en") -> None:
         super().__init__(site.url, language)
-        self._socket_path, self._user = str(site.cluster.config.web.socket), user
+        self.socket_path, self.user = str(site.cluster.config.web.socket), user
         self.goto(path)
 
     def request(self, method, url, body=None, headers=None):
-        return super().request(method, url, body, {"X-Remote-User": self._user.encode(), **(headers or {})})
+        return super().request(method, url, body, {"X-Remote-User": self.user.encode(), **(headers or {})})
 
     def _connect(self, address):
         connection = HTTPConnection(address)
         connection.sock = socket.socket(socket.AF_UNIX)
         connection.sock.settimeout(WITHIN_S)
-        connection.sock.connect(self._socket_path)
+        connection.sock.connect(self.socket_path)
         return connection
 
 

@@ -4,13 +4,14 @@ from collections import defaultdict
 
 from starlette.routing import Mount, WebSocketRoute
 from websockets.exceptions import ConnectionClosed, InvalidStatus
-from websockets.sync.client import connect
+from websockets.sync.client import connect, unix_connect
 
 from ops.config.directory import config_in_force
 from ops.web import process, server
 from ops.web.api.app import ENDPOINTS
 from ops.web.authentication import UserSessions
 from ops.web.live.log_follower import LogFollower
+from tests.web.requesters import ProxyClient
 
 PARAMETERS = defaultdict(lambda: ["1"])
 
@@ -35,13 +36,26 @@ def all_routes(site, monkeypatch):
     return routes
 
 
+def identifying_headers(client):
+    headers = {"Cookie": "; ".join(f"{name}={value}" for name, value in client.cookies.items())}
+    return headers | {"X-Remote-User": client.user} if isinstance(client, ProxyClient) else headers
+
+
+def open_websocket(client, path):
+    """Open a WebSocket as `client` would: with its cookies, and through the proxy's socket if it uses that."""
+    origin = client._site_url
+    url = origin.replace("http", "ws") + path
+    headers = identifying_headers(client)
+    if isinstance(client, ProxyClient):
+        return unix_connect(client.socket_path, url, origin=origin, additional_headers=headers)
+    return connect(url, origin=origin, additional_headers=headers, proxy=None)
+
+
 def websocket_status(client, path):
     """Return 101 if a WebSocket sends a frame, or else the code with which it was refused or closed."""
-    headers = {"Cookie": "; ".join(f"{name}={value}" for name, value in client.cookies.items())}
-    origin = client._site_url
     try:
-        with connect(origin.replace("http", "ws") + path, origin=origin, additional_headers=headers, proxy=None) as ws:
-            ws.recv()
+        with open_websocket(client, path) as websocket:
+            websocket.recv()
     except InvalidStatus as refusal:
         return refusal.response.status_code
     except ConnectionClosed as closed:

@@ -1,21 +1,23 @@
 """The built-in sign-in with OpenID Connect, against a certified provider."""
 
 import re
+import shutil
 import time
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from tempfile import TemporaryDirectory
 from types import SimpleNamespace
-from urllib.parse import urlencode
+from urllib.parse import urlencode, urlsplit
 
 import httpx2
 import pytest
 from playwright.sync_api import expect
 from websockets.exceptions import ConnectionClosed
-from websockets.sync.client import connect, unix_connect
 
+from nodes.config.web_interfaces import WebInterfaceConfig
 from nodes.keys.principals import Principal
 from nodes.replication.status_client import fetch_status
 from ops.chat.bootstrap import create_and_allow_keys, ensure_chat_directory
+from ops.cluster.grants.files import GrantFiles
 from ops.cluster.session_key import SESSION_KEY_FILE, read_session_key
 from ops.cluster.sign_in_codes import create_sign_in_code
 from ops.config.directory import config_in_force
@@ -29,12 +31,13 @@ from tests.api.page_routes import urls_of
 from tests.process.running_cluster import WITHIN_S, aulario, wait_for
 from tests.web.certified_provider import CLIENT_SECRET, certified_provider, claims_of, sign_in_with_browser
 from tests.web.client import URLENCODED, Client
-from tests.web.in_process import in_process_cluster
-from tests.web.requesters import ProxyClient, ask, init_with_proxy, linked_requester, open_term
-from tests.web.routes import PARAMETERS, all_routes, websocket_status
+from tests.web.in_process import in_process_cluster, web_server
+from tests.web.requesters import OPERATOR, ProxyClient, ask, init_with_proxy, linked_requester, open_term
+from tests.web.routes import PARAMETERS, all_routes, identifying_headers, open_websocket, websocket_status
 from tests.web.site import Site
 
 TABLE = """"talker@example.edu" = ["user:talker"]
+"chatter@example.edu" = ["user:chatter"]
 
 [web.oidc]
 issuer = "{issuer}"
@@ -53,7 +56,8 @@ def site(tmp_path_factory):
         init_with_proxy(directory, f"{sockets}/web.sock")
         config = config_in_force(directory)
         chat = config_in_force(ensure_chat_directory(config, directory))
-        create_and_allow_keys(chat.keys, [Principal("user", "talker"), Principal("user", "student@example.edu")])
+        chat_names = "talker", "chatter", "student@example.edu", "linked@example.edu"
+        create_and_allow_keys(chat.keys, [Principal("user", name) for name in chat_names])
         running = Site(stack.enter_context(in_process_cluster(directory)))
         open_term(running)
         # For a browser, localhost and 127.0.0.1 are different sites.
@@ -87,6 +91,19 @@ def sign_in(site, name, to="/", **claims):
 
 def is_signed_in(page):
     return page.get("/sesion").status == 204
+
+
+def live_updates_path(page):
+    return f"/vivo?from={page.find('body')['data-place']}"
+
+
+def assert_stream_ends(stream):
+    with pytest.raises(ConnectionClosed, match=str(LOAD_ANEW)):
+        wait_for(lambda: not stream.recv(WITHIN_S), "the end of the stream")
+
+
+def can_chat(page, name="talker"):
+    return 'id="sign-in"' not in page.get(f"/chat/{name}/").text
 
 
 def last_seq(site):
@@ -127,6 +144,32 @@ def edited(site, file, pattern, replacement):
     finally:
         path.write_text(original)
         wait_for_reload(site)
+
+
+@pytest.fixture
+def without_default_role(site):
+    """Remove the entry that makes every user of the proxy a requester."""
+    with edited(site, "aulario.toml", r'"\*" = .*\n', ""):
+        yield
+
+
+@pytest.fixture
+def other_site(site, tmp_path):
+    """Run a second web interface, as on another machine: it shares the log and the session key, but not `web/`."""
+    shutil.copytree(site.cluster.directory / "oidc", tmp_path / "oidc")
+    port = find_free_base_port(2)
+    interface = WebInterfaceConfig("b", f"http://127.0.0.1:{port + 1}", port, None, is_required=True)
+    with web_server(tmp_path, config_in_force(site.cluster.directory), interface):
+        wait_for(lambda: (fetch_status(interface.http) or {}).get("ready"), "a ready interface")
+        yield SimpleNamespace(url=interface.url)
+
+
+def copy_session(page, site):
+    """Return a client that has a copy of a page's session cookie, for this site."""
+    [cookie] = [value for value in page.cookies.values() if value.startswith(sessions.COOKIE_PREFIX)]
+    client = Client(site.url, "en")
+    client.cookies[f"aulario-{urlsplit(site.url).port}"] = cookie
+    return client
 
 
 def test_lecturer_returns_to_the_page_and_needs_a_password_after_signing_out(site, visit):
@@ -313,12 +356,15 @@ def test_operator_is_bound_at_sign_in_and_acts_without_a_key(site):
     assert [row["person"] for row in site.rows("replay") if row["program"] == "Council"] == ["dean@example.edu"]
 
 
+@pytest.mark.usefixtures("without_default_role")
 def test_instructor_becomes_a_requester(site, tmp_path):
-    page = sign_in(site, "teacher")
-    assert not is_signed_in(page)
+    pages = sign_in(site, "teacher"), ProxyClient(site, "Teacher@Example.edu")
+    assert not any(map(is_signed_in, pages))
     (tmp_path / "list.csv").write_text("faculty,program,hours,accounts\n2,Optics,TU 08:00-10:00,teacher@example.edu\n")
     site.run("import", tmp_path / "list.csv", "--yes", "--force")
-    assert is_signed_in(page) and page.get("/registro").status == 403
+    for page in pages:
+        assert is_signed_in(page) and page.get("/registro").status == 403
+        assert "Optics" in page.goto("/mi-semana").text
 
 
 @pytest.mark.parametrize("open_to", ["faculties", None])
@@ -387,18 +433,11 @@ def test_roles_and_removal_apply_to_the_next_page_and_end_streams(site, way):
     site.run("people", "add", account, "--as", "faculty:1")
     assert page.goto("/registro").status == 200
 
-    url = f"{site.url.replace('http', 'ws')}/vivo?from={page.find('body')['data-place']}"
-    headers = {"Cookie": "; ".join(map("=".join, page.cookies.items())), "X-Remote-User": account, "Origin": site.url}
-    if way == "oidc":
-        connection = connect(url, additional_headers=headers, proxy=None)
-    else:
-        connection = unix_connect(str(site.cluster.config.web.socket), url, additional_headers=headers)
-    with connection as stream:
+    with open_websocket(page, live_updates_path(page)) as stream:
         stream.recv(WITHIN_S)
         site.run("people", "remove", account)
         assert not is_signed_in(page)
-        with pytest.raises(ConnectionClosed, match=str(LOAD_ANEW)):
-            wait_for(lambda: not stream.recv(WITHIN_S), "the end of the stream")
+        assert_stream_ends(stream)
     assert "was removed" in sign_in(site, way, **LECTURER).text("#problem")
     assert "was removed" in ProxyClient(site, account).text("#problem")
 
@@ -408,9 +447,6 @@ def test_roles_and_removal_apply_to_the_next_page_and_end_streams(site, way):
 
 
 def test_chat_identity_gives_no_room_page_and_ends_with_a_removal(site):
-    def can_chat(page, name="talker"):
-        return 'id="sign-in"' not in page.get(f"/chat/{name}/").text
-
     assert not can_chat(sign_in(site, "student"), "student@example.edu")
     by_oidc, by_proxy, by_link = sign_in(site, "talker"), ProxyClient(site, "talker@example.edu"), Client(site.url)
     by_link.sign_in(f"/chat/talker/#{create_sign_in_code(site.cluster.directory, 'user:talker', expires=False)}")
@@ -429,43 +465,110 @@ def test_accounts_wait_until_the_log_with_the_removals_is_read(site, monkeypatch
     assert [page.get("/sesion").status for page in pages] == [503, 503, 204]
 
 
-def test_every_route_treats_a_user_without_a_role_as_a_visitor(site, monkeypatch):
-    student, visitor = sign_in(site, "student"), Client(site.url)
+def comparable_answer(client, method, path):
+    """Return a route's response, without the parts that may differ between two requests of a visitor."""
+    if method == "WEBSOCKET":
+        return websocket_status(client, path)
+    headers = {**identifying_headers(client), "Origin": client._site_url, "Content-Type": URLENCODED}
+    with closing(client._connect(urlsplit(client._site_url).netloc)) as connection:  # a client would follow redirects
+        connection.request(method, path, headers=headers)
+        response = connection.getresponse()
+        body = response.read()
+    if path.startswith("/entrar"):  # these have the explanation, or a random state
+        return response.status
+    # The position, the warning of an outdated log, and the time may change.
+    varying = rb'data-place="[^"]*"|<div class="note warning" role="status">.*?</div>\n?|\d\d:\d\d(:\d\d)?'
+    return response.status, response.headers.get("Location"), re.sub(varying, b"", body)
 
-    def answer(client, route):
-        method, path = route.split()
-        url = next(urls_of(path, PARAMETERS))
-        if method == "WEBSOCKET":
-            return websocket_status(client, url)
-        cookies = "; ".join(map("=".join, client.cookies.items()))
-        response = http.request(method, url, headers={"Cookie": cookies})
-        if path.startswith("/entrar"):  # these have the explanation, or a random state
-            return response.status_code
-        # The position, the warning of an outdated log, and the time may change between two requests.
-        body = re.sub(
-            r'data-place="[^"]*"|<div class="note warning" role="status">.*?</div>\n?|\d\d:\d\d(:\d\d)?',
-            "",
-            response.text,
-        )
-        return response.status_code, response.headers.get("Location"), body
+
+@pytest.mark.usefixtures("without_default_role")
+def test_every_route_treats_a_user_without_a_role_as_a_visitor(site, monkeypatch):
+    users = {
+        "no role, with OpenID Connect": sign_in(site, "student"),
+        "no role, behind the proxy": ProxyClient(site, "unlisted@example.edu"),
+        "a role without a key": ProxyClient(site, "keyless@example.edu"),
+        "an unknown faculty": ProxyClient(site, "retired@example.edu"),
+        "only the messenger, with OpenID Connect": sign_in(site, "chatter"),
+        "only the messenger, behind the proxy": ProxyClient(site, "chatter@example.edu"),
+    }
+    assert [can_chat(client, "chatter") for client in users.values()] == [False] * 4 + [True] * 2
+    assert all("ask an Aulario operator" in client.goto("/entrar").text for client in users.values())
+    visitor, operator = Client(site.url, "en"), ProxyClient(site, OPERATOR)
+    stream_path = live_updates_path(operator)  # without a position, the stream is closed for everyone
+    assert websocket_status(operator, stream_path) == 101
 
     routes = all_routes(site, monkeypatch)
-    assert routes > {"GET /registro", "WEBSOCKET /vivo", "GET /api/requests"}
-    headers = {"Origin": site.url, "Content-Type": URLENCODED}
-    with httpx2.Client(base_url=site.url, headers=headers, trust_env=False, timeout=WITHIN_S) as http:
-        for route in sorted(routes - {"POST /salir"}):
-            assert answer(student, route) == answer(visitor, route), route
-        assert "has no role" in student.goto("/entrar").text
-        assert answer(student, "POST /salir") == answer(visitor, "POST /salir")
+    assert routes > {"GET /registro", "POST /pedir", "WEBSOCKET /vivo", "GET /api/requests", "GET /mensajes"}
+    routes |= {route.replace("GET", "HEAD", 1) for route in routes}
+    for route in [*sorted(routes - {"POST /salir"}), "POST /salir"]:
+        method, pattern = route.split()
+        path = stream_path if pattern == "/vivo" else next(urls_of(pattern, PARAMETERS))
+        expected = comparable_answer(visitor, method, path)
+        for name, client in users.items():
+            assert comparable_answer(client, method, path) == expected, f"{route}: {name}"
+
+
+def test_sign_out_ends_the_accounts_sessions_and_streams_on_every_machine(site, other_site):
+    site.run("people", "add", "linked@example.edu", "--as", "auditor")
+    page, phone, colleague = sign_in(site, "linked"), sign_in(site, "linked"), sign_in(site, "colleague", **LECTURER)
+    code = create_sign_in_code(site.cluster.directory, "user:linked@example.edu", expires=False)
+    messenger = Client(site.url)
+    messenger.sign_in(f"/chat/linked@example.edu/#{code}")
+    copy = copy_session(page, other_site)
+    copy.goto("/registro")
+    with open_websocket(copy, live_updates_path(copy)) as stream:
+        stream.recv(WITHIN_S)
+        page.click("Sign out")
+        assert "other servers" not in page.text("main")
+        assert not is_signed_in(copy) and not is_signed_in(phone)
+        assert_stream_ends(stream)
+    assert is_signed_in(colleague) and can_chat(messenger, "linked@example.edu")
+    assert "linked@example.edu signed out" in site.browse("/registro", language="en").text("main")
+
+    for url in (site.url, other_site.url):
+        page, callback = authenticate(site, "linked")
+        browser = Client(url)
+        browser.cookies = page.cookies
+        browser.goto(callback.replace(site.url, url))
+        assert is_signed_in(copy_session(browser, site)) and is_signed_in(copy_session(browser, other_site))
+        browser.post("/salir", {})
+    assert not is_signed_in(copy)
+
+
+@pytest.mark.parametrize("failing_method", ["send_change", "is_complete"])
+def test_sign_out_during_an_outage_reaches_the_other_machine_afterwards(site, other_site, failing_method):
+    page = sign_in(site, failing_method, **LECTURER)
+    near, far = copy_session(page, site), copy_session(page, other_site)
+    method = getattr(FollowedGrantLog, failing_method)
+
+    def fail_on_first_machine(log, *arguments, **options):
+        return log._machine_name == "b" and method(log, *arguments, **options)
+
+    with pytest.MonkeyPatch.context() as patch:  # no primary replies, or the log is still being read
+        patch.setattr(FollowedGrantLog, failing_method, fail_on_first_machine)
+        assert "The other servers will end the session" in page.post("/salir", {}).text
+        assert not is_signed_in(near) and is_signed_in(far)
+    wait_for(lambda: not is_signed_in(far), "the forwarded sign-out")
+    wait_for(lambda: not GrantFiles(site.cluster.directory).sign_outs(), "the removal of its file")
+    assert is_signed_in(sign_in(site, failing_method, **LECTURER))
+
+
+def test_sign_out_of_the_next_holder_of_an_address_ends_no_other_session(site):
+    site.run("people", "add", "inherited@example.edu", "--as", "auditor")
+    successor = sign_in(site, "inherited", "/entrar", sub="successor")  # this page does not bind the account
+    holder = sign_in(site, "inherited")
+    successor.post("/salir", {})
+    assert is_signed_in(holder)
 
 
 @pytest.mark.parametrize("count", [10, pytest.param(2_000, marks=[pytest.mark.prove, pytest.mark.timeout(1_200)])])
-def test_students_sign_ins_log_no_event(site, count):
+def test_students_sign_ins_and_sign_outs_log_no_event(site, count):
     before = last_seq(site)
     for number in range(count):
         page = sign_in(site, f"student{number}")
         page.click(page.find("#no-role a"))
         assert f"signed in as student{number}@example.edu" in page.text("#problem")
+        page.click("Sign out")
     assert is_signed_in(sign_in(site, "looking", **LECTURER))
     assert last_seq(site) == before
 

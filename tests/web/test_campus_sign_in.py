@@ -35,6 +35,7 @@ public_timetable = true
 
 [web.people]
 "luis@example.edu" = ["faculty:1"]
+"rita@example.edu" = ["auditor:local"]
 "ana@example.edu" = ["operator:local", "user:ana"]
 "jose\u0301" = ["operator:local"]
 """
@@ -169,10 +170,21 @@ def test_proxy_sign_in_also_signs_in_to_the_chat(visitor: Browser) -> None:
     expect(ana.locator(".who.own")).to_contain_text("ana · usuario")
     ana.goto("/chat/luis@example.edu/")
     expect(ana.locator("#sign-in")).to_be_visible()
-    eva = visit(visitor, f"https://{HOST}", "eva@example.edu")
-    expect(eva.get_by_role("link", name="Mensajes")).to_have_count(0)
-    eva.goto("/mensajes")
-    expect(eva.locator("main")).to_contain_text("Todavía no tiene cuenta de mensajería")
+    rita = visit(visitor, f"https://{HOST}", "rita@example.edu")
+    expect(rita.get_by_role("link", name="Mensajes")).to_have_count(0)
+    rita.goto("/mensajes")
+    expect(rita.locator("main")).to_contain_text("Todavía no tiene cuenta de mensajería")
+
+
+def test_proxy_user_without_a_role_gets_the_timetable_and_learns_whom_to_ask(visitor: Browser) -> None:
+    page = visit(visitor, f"https://{HOST}", "eva@example.edu")
+    assert page.url == f"https://{HOST}/horario?rol=no"
+    with page.expect_navigation():
+        page.locator("#no-role a").click()
+    expect(page.locator("#problem")).to_contain_text("pida acceso a un operador")
+    expect(page.locator("#sign-in")).to_have_count(0)
+    page.get_by_role("link", name="Ver el horario").click()
+    page.wait_for_url(f"https://{HOST}/horario")
 
 
 def test_calendar_feeds_pass_both_proxies_without_sign_in(proxy: Addresses) -> None:
@@ -268,7 +280,7 @@ def test_redirect_that_exceeds_the_proxys_buffer_is_refused(proxy: Addresses) ->
 
 def test_large_form_that_is_refused_unread_is_no_failure_for_the_proxy(proxy: Addresses) -> None:
     for path, status in (("/pedir/lista", 403), ("/horario/idioma", 413), ("/api/rooms", 405)):
-        response, _ = get(proxy.service, path, {"Cookie": "known=yes; name=eva"}, "x" * 15_000_000)
+        response, _ = get(proxy.service, path, {"Cookie": "known=yes; name=rita@example.edu"}, "x" * 15_000_000)
         assert response.status == status
 
 

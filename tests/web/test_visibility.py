@@ -203,9 +203,9 @@ def test_each_reader_finds_exactly_their_markers(marked, reader):
     assert on_pages & notes == expected & notes
 
 
-def test_commands_and_the_default_token_read_everything(marked):
+def test_commands_and_an_auditors_token_read_everything(marked):
     assert set(MARKER.findall(marked.site.run("log", "export"))) == EVERYTHING
-    token = marked.site.run("web", "token", "new", "default").strip()
+    token = marked.site.run("web", "token", "new", "warehouse", "--as", "auditor:local").strip()
     assert marked.api.call("GET", "/events", token=token).json["events"][:40] == marked.site.rows("log", "export")[:40]
     assert set(MARKER.findall(marked.api.call("GET", "/events", token=token).content.decode())) == EVERYTHING
 

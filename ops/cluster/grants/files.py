@@ -6,16 +6,18 @@
     web/calendars/HASH           a calendar feed
     web/revoked/ID               a grant's revocation
     web/revoked-keys/FINGERPRINT a key's revocation
+    web/sign-outs/ID             the sign-out of an OpenID Connect session
 
 Until a new cluster has first served, these files are its only record of grants.
 """
 
 import fcntl
+import json
 import os
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 from urllib.parse import quote, unquote
 
 from es.atomic_files import remove_file
@@ -30,6 +32,7 @@ from projections.rooms.domain.attribution import Attribution
 _FOLDERS: Final = {LINK: "invitations", TOKEN: "tokens", FEED: "calendars"}
 _REVOKED: Final = "revoked"
 _REVOKED_KEYS: Final = "revoked-keys"
+_SIGN_OUTS: Final = "sign-outs"
 
 
 class GrantFiles:
@@ -122,6 +125,17 @@ class GrantFiles:
 
     def delete_key_revocation(self, fingerprint: str) -> None:
         remove_file(self._root_directory / _REVOKED_KEYS / fingerprint)
+
+    def add_sign_out(self, session_id: str, session: Mapping[str, Any]) -> None:
+        self._write_file(_SIGN_OUTS, session_id, {"session": quote(json.dumps(session))})
+
+    def sign_outs(self) -> dict[str, dict[str, Any]]:
+        """Return the fields of each signed-out session by its id."""
+        records = self._read_folder_records(_SIGN_OUTS)
+        return {session_id: json.loads(unquote(fields["session"])) for session_id, fields in records}
+
+    def delete_sign_out(self, session_id: str) -> None:
+        remove_file(self._root_directory / _SIGN_OUTS / session_id)
 
     @contextmanager
     def exclusive_lock(self) -> Iterator[None]:

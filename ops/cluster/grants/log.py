@@ -19,6 +19,7 @@ from projections.rooms.directory import events, grants
 from projections.rooms.directory.commands import INVALID_GRANT
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.attribution import Attribution
+lazy from projections.rooms.decisions.expected_values import sessions_digest
 
 
 class GrantLog:
@@ -127,6 +128,13 @@ class GrantLog:
     def bind_subject(self, account: str, subject_hash: str) -> bool:
         """Bind an account. The primary rejects one that is blocked or bound to another subject."""
         return self.send_change(events.SubjectBound(account, subject_hash))
+
+    def end_sessions(self, account: str, generation: int) -> bool:
+        """End an account's sessions, unless those of this generation have ended already."""
+        try:
+            return self.send_change(events.SessionsEnded(account), expected=sessions_digest(generation))
+        except ChangeRejected:
+            return True
 
     def send_change(self, change: events.DirectoryChange, by: Attribution | None = None, expected: str = "") -> bool:
         config = self._config

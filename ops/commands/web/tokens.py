@@ -19,7 +19,7 @@ from ops.text.output_formats import JSON, TABLE
 from projections.rooms.directory.grants import TOKEN
 lazy from ops.commands.log.queries import longest_history
 lazy from ops.text.translations import get_translations
-lazy from ops.web.api.tokens import READ_ONLY, TokenRefused, create_token, find_tokens_by_name
+lazy from ops.web.api.tokens import TokenRefused, create_token, find_tokens_by_name
 lazy from ops.web.authentication import UserSessions
 lazy from projections.rooms.queries.people import creators_of_grants
 
@@ -52,23 +52,28 @@ def token() -> None:
     type=_parse_token_role,
     multiple=True,
     metavar="PRINCIPAL",
-    help="Act for this principal. May be repeated (default: auditor:local).",
+    help="Act for this principal. Required, and may be repeated.",
 )
 @directory_option
 def new(name: str, principals: tuple[Principal, ...], directory: Path) -> None:
     """Create a token and print it. It works at once and is shown only this time.
 
-    Without --as, the token reads everything, including personal data, and changes nothing. With --as visitor, it reads
-    only the published timetable. With --as requester, NAME is the requester's account name or address.
+    With --as visitor, the token reads only the published timetable. With --as auditor:local, it reads everything,
+    including personal data, and changes nothing. With --as requester, NAME is the requester's account name or address.
 
     \b
     Examples:
       aulario web token new door-signs --as visitor --dir cluster
       aulario web token new sis --as operator:local --as 'program:1/*' --dir cluster
     """
+    if not principals:
+        raise click.UsageError(
+            "the token has no role; add --as visitor for the published timetable, "
+            "or --as auditor:local to read everything, including personal data"
+        )
     people = _open_user_sessions(directory)
     try:
-        secret, is_shared = create_token(people, name, principals or (READ_ONLY,))
+        secret, is_shared = create_token(people, name, principals)
     except TokenRefused as error:
         raise OperationError(get_translations("en")(error.key, **error.values), USAGE) from None
     click.echo(secret)

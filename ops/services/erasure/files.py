@@ -79,6 +79,9 @@ def _scrub_grants(files: GrantFiles, mentions: MentionIndex) -> None:
     for grant_id, (reason, author) in files.revocations().items():
         if mentions.pseudonymize(author.name) != author.name:
             files.add_revocation(grant_id, reason, None)
+    for session_id, session in files.sign_outs().items():
+        if mentions.is_person(session["account"]):  # their removal has ended the session
+            files.delete_sign_out(session_id)
 
 
 def _scrub_action(line: str, mentions: MentionIndex) -> str:

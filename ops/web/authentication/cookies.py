@@ -1,7 +1,8 @@
 """Sign session cookies, and remember those that were signed out.
 
-web/key.toml          this machine's secret for signing cookies
-web/signed-out/HASH   a session that has ended, named by the SHA-256 of its cookie or id
+web/key.toml               this machine's secret for signing cookies
+web/signed-out/HASH        a session that has ended, named by the SHA-256 of its cookie or id
+web/chat-signed-out/HASH   the same for the messenger, whose sessions last longer
 """
 
 import os
@@ -26,8 +27,9 @@ _KEY: Final = "session_key"
 class SignedOutCookies:
     """The signed cookies that this machine no longer accepts."""
 
-    def __init__(self, directory: Path) -> None:
-        self._directory = web_directory(directory) / "signed-out"
+    def __init__(self, directory: Path, folder: str = "signed-out", session_s: int = SESSION_S) -> None:
+        self._directory = web_directory(directory) / folder
+        self._session_s = session_s
 
     def __contains__(self, cookie: str) -> bool:
         return os.path.exists(f"{self._directory}/{hash_secret(cookie)}")
@@ -37,7 +39,7 @@ class SignedOutCookies:
         store(self._directory / hash_secret(cookie), {}, directory_mode=0o700, mode=0o600)
         for path in self._directory.iterdir():
             with suppress(FileNotFoundError):
-                if time.time() - path.stat().st_mtime > SESSION_S:
+                if time.time() - path.stat().st_mtime > self._session_s:
                     path.unlink()
 
 

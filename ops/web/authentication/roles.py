@@ -14,6 +14,7 @@ from ops.cluster.grants.model import ROLES
 from ops.cluster.grants.store import GrantStore
 from ops.web.authentication.local_keys import LocalKeys
 from ops.web.authentication.user import BLOCKED, NO_ROLE, OidcSession, SignedInUser
+from projections.rooms.domain.accounts import account_of
 
 _NAMED_KINDS: Final = {
     **KINDS,
@@ -55,8 +56,7 @@ class RoleResolver:
         roles = [principal(role, _NAMED_KINDS) for role in logged.roles] or self._usable_roles(configured)
         if not roles and self._is_requester_by_default(name, oidc_session):
             roles = [REQUESTER]
-        # A user without roles is a reader. A proxy can be limited to staff, but a provider also signs in students.
-        if not roles and oidc_session is not None:
+        if not roles:  # both proxies and providers also sign in students
             user = user._replace(refusal=NO_ROLE)
         chat_roles = [identity for identity in configured if identity.kind in PERSONS]
         return user._replace(identities=(*self._keys.with_implied_roles(roles), *chat_roles))
@@ -71,9 +71,13 @@ class RoleResolver:
 
     def role_sources(self, name: str) -> tuple[object, ...]:
         """Return the entries that a person's roles come from. Comparing them is cheap enough for each live update."""
-        logged = self._grants.log.directory.person(name)
+        directory = self._grants.log.directory
+        logged = directory.person(name)
+        configured = self._configured_identities(name)
         default = self._configured_identities(_UNLISTED_USERS)
-        return logged.roles, logged.session_generation, self._configured_identities(name), default
+        # A revoked key can make a configured role unusable.
+        revoked_key_count = len(directory.revoked_keys) if configured else 0
+        return logged.roles, logged.access_generation, configured, default, revoked_key_count
 
     def chat_session_generation(self, chat_name: str) -> int | None:
         """Return a number that rises when a user of a chat identity is removed, or None if all of them are blocked."""
@@ -81,7 +85,7 @@ class RoleResolver:
         people = [self._grants.log.directory.person(user) for user in users]
         if all(person.is_blocked for person in people):
             return None
-        return sum(person.session_generation for person in people)
+        return sum(person.access_generation for person in people)
 
     def _configured_identities(self, name: str) -> tuple[Principal, ...]:
         return self._configured.get(_user_key(name), ())
@@ -99,8 +103,10 @@ class RoleResolver:
 
     def _is_requester_by_default(self, name: str, oidc_session: OidcSession | None) -> bool:
         if oidc_session is None:
-            return REQUESTER in self._configured_identities(_UNLISTED_USERS)
-        return oidc_session.has_requester_claims or self._grants.log.teaches_in_open_term(name)
+            is_admitted = REQUESTER in self._configured_identities(_UNLISTED_USERS)
+        else:
+            is_admitted = oidc_session.has_requester_claims
+        return is_admitted or self._grants.log.teaches_in_open_term(account_of(name))
 
 
 def _user_key(name: str) -> str:

@@ -1,6 +1,6 @@
 """The sign-in page, and the other routes that need no session."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
@@ -14,8 +14,9 @@ from ops.text.translations import get_translations
 from ops.web.authentication import SESSION_S, UserSessions
 from ops.web.authentication.oidc import routes as oidc_routes
 from ops.web.authentication.oidc.sessions import COOKIE_PREFIX
-from ops.web.authentication.user import NO_ROLE
+from ops.web.authentication.user import NO_ROLE, SignedInUser
 from ops.web.forms import read_form
+from ops.web.navigation import NavigationEntry
 from ops.web.routes import Access, PageRoute
 from ops.web.sessions import (
     LANGUAGE,
@@ -39,7 +40,11 @@ from projections.rooms.directory.grants import LINK
 _LINK_SESSION_S: Final = SESSION_DAYS * 24 * 3600
 
 
-def build_routes(page: Page, timetable_path: str | None = None) -> Sequence[PageRoute]:
+def build_routes(
+    page: Page,
+    timetable_path: str | None = None,
+    navigation_without_role: Callable[[SignedInUser], Sequence[NavigationEntry]] = lambda _person: (),
+) -> Sequence[PageRoute]:
     """Return this module's routes. `page` is the template renderer of ops.web.server."""
 
     def render_form(request: Request, status: int, next_url: str, code: str = "", **values: Any) -> Response:
@@ -55,17 +60,29 @@ def build_routes(page: Page, timetable_path: str | None = None) -> Sequence[Page
         if (person := identified_user(request)) is not None and person.refusal:
             translate = get_translations(preferred_language(request))
             values.setdefault("problem", translate(f"session.refused.{person.refusal}", account=person.name))
-            values["may_sign_out"] = person.oidc_session is not None
-            if person.oidc_session is not None:
-                values.setdefault("claims", sessions.oidc.received_claims(person.oidc_session))
+            values["open_pages"] = navigation_without_role(person)
+            if person.oidc_session is None:
+                return page(request, "no_access.html", status, **values)
+            values["may_sign_out"] = True
+            values.setdefault("claims", sessions.oidc.received_claims(person.oidc_session))
         return page(request, "sign_in.html", status, to=next_url, typed=code, **values)
 
     async def show_form(request: Request) -> Response:
         person = identified_user(request)
+        next_url = request.query_params.get("to", "/")
         # Without `to`, the person asked for this page itself, which explains why they have no role.
-        if timetable_path and person is not None and person.refusal == NO_ROLE and "to" in request.query_params:
-            return RedirectResponse(f"{timetable_path}?rol=no", 303)
-        return render_form(request, 200, request.query_params.get("to", "/"))
+        if person is None or person.refusal != NO_ROLE or "to" not in request.query_params:
+            return render_form(request, 200, next_url)
+        url = substitute_url(person, next_url)
+        return RedirectResponse(url, 303) if url else render_form(request, 200, next_url)
+
+    def substitute_url(person: SignedInUser, refused_url: str) -> str | None:
+        """Return the page that a person without a role gets instead, or None if they have a choice or no page."""
+        entries = navigation_without_role(person)
+        if not entries:
+            return timetable_path and f"{timetable_path}?rol=no"
+        urls = [entry.url for entry in entries if entry.path == refused_url]
+        return urls[0] if len(urls) == 1 else None
 
     async def sign_in(request: Request) -> Response:
         form = await read_form(request)

@@ -2,8 +2,8 @@
 
 from typing import Final, NamedTuple
 
-from nodes.rooms.principals import EVERY_PROGRAM, REQUESTER, VISITOR, Principal, faculty
-from ops.cluster.grants.model import AccessGrant
+from nodes.rooms.principals import EVERY_PROGRAM, REQUESTER, Principal, faculty
+from ops.cluster.grants.model import ROLES, AccessGrant
 from ops.services.plans import Actor
 from projections.rooms.domain import term_rules
 from projections.rooms.domain.accounts import account_of
@@ -90,6 +90,11 @@ class SignedInUser(NamedTuple):
         return REQUESTER in self.identities
 
     @property
+    def is_staff(self) -> bool:
+        """Whether this person is an operator, a reader or a coordinator."""
+        return not self.is_requester and any(identity.kind in ROLES for identity in self.identities)
+
+    @property
     def owner(self) -> str:
         """The owner of a requester's bookings. It is empty for other people."""
         return term_rules.owner_of(self.attribution.name) if self.is_requester else ""
@@ -97,11 +102,9 @@ class SignedInUser(NamedTuple):
     @property
     def reader(self) -> Reader:
         """This person, for deciding which personal data they see."""
-        if self.is_requester or VISITOR in self.identities:
+        if not self.is_staff:
             return Reader(self.owner)
-        kinds = {identity.kind for identity in self.identities}
-        # A proxy's user who has no role is a reader, like an auditor.
-        if kinds & {"operator", "auditor"} or not kinds & {"faculty", "program"}:
+        if any(identity.kind in ("operator", "auditor") for identity in self.identities):
             return UNRESTRICTED
         names = [identity.name for identity in self.identities if identity.kind in ("faculty", "program")]
         faculty_ids = frozenset(int(name.partition("/")[0]) for name in names)

@@ -62,13 +62,20 @@ class UserSessions:
         return self._console.sign_in(code) or self.links.sign_in(code)
 
     def sign_out(self, person: SignedInUser, cookie: str) -> bool:
-        """End a session, and return False if a link's revocation has not reached the primary. Raises OSError."""
+        """End a session, and return False if the sign-out has yet to reach the primary. Raises OSError."""
         if not person.refusal:
             self.record_in_audit_trail(person, "signed out")
         if person.grant is not None:
             return self.grants.revoke([person.grant], person.attribution, SIGNED_OUT)
-        self._signed_out.add(person.oidc_session.id if person.oidc_session else cookie)
+        if person.oidc_session is not None:
+            return self.oidc.sign_out(person.oidc_session)
+        self._signed_out.add(person.code_hash or cookie)  # only this machine accepts a console session
         return True
+
+    def forward_to_primary(self) -> None:
+        """Send the revocations, grants and sign-outs that are only in this machine's files."""
+        self.grants.forward_to_primary()
+        self.oidc.sign_outs.forward_pending()
 
     def user_for_cookie(self, cookie: str) -> SignedInUser | None:
         """Return the person that a session cookie belongs to, or None if it is invalid, expired or revoked."""
@@ -79,7 +86,7 @@ class UserSessions:
         person = self._console.user_for_cookie(cookie)
         if person is None:
             return self.links.user_for_cookie(cookie)
-        return None if cookie in self._signed_out else person
+        return None if cookie in self._signed_out or person.code_hash in self._signed_out else person
 
     def user_for_proxy_name(self, name: str) -> SignedInUser:
         return self.roles.resolve_user(name)
@@ -92,4 +99,6 @@ class UserSessions:
             return False
         if person.principal is None:
             return person.role_sources == self.roles.role_sources(person.name or "")
+        if person.code_hash in self._signed_out:
+            return False
         return self.keys.are_keys_allowed({person.principal: person.fingerprint, **dict(person.other_keys)})

@@ -16,6 +16,7 @@ from nodes.chat.rpc_client import Sockets, open_sockets
 from nodes.config.cluster import CHAT
 from nodes.keys.principals import Principal
 from ops.web import live_updates, sessions
+from ops.web.authentication import SignedInUser
 from ops.web.chat import landing_page
 from ops.web.chat.authentication import SESSION_S, ChatUserSessions
 from ops.web.chat.landing_page import chat_page_path
@@ -23,8 +24,9 @@ from ops.web.chat.message_history import MessageHistoryReader
 from ops.web.chat.open_page_limit import OpenPageLimiter
 from ops.web.chat.websocket_session import SharedChatState, WebSocketSession
 from ops.web.forms import read_form
+from ops.web.navigation import NavigationEntry
 from ops.web.routes import Access, PageRoute, StreamRoute
-from ops.web.server import NavigationEntry, WebApp, get_site_context, render_template, translations_for
+from ops.web.server import WebApp, get_site_context, render_template, translations_for
 from ops.web.sessions import identified_user
 
 PATH: Final = f"/{CHAT}/"
@@ -86,6 +88,8 @@ def build_app(chat_state: SharedChatState) -> WebApp:
 
     async def sign_out(request: Request) -> Response:
         path = chat_page_path(request.path_params["name"])
+        cookie = request.cookies.get(_cookie_name(request), "")
+        await run_in_threadpool(people.sign_out, cookie)
         response = RedirectResponse(path, 303)
         response.delete_cookie(_cookie_name(request), path)
         return response
@@ -102,6 +106,10 @@ def build_app(chat_state: SharedChatState) -> WebApp:
             await conversation.run(lambda: authenticated_principal(websocket) is not None)
         finally:
             open_pages.close(principal)
+
+    def own_pages(person: SignedInUser) -> list[NavigationEntry]:
+        paths = [chat_page_path(identity.name) for identity in people.principals_for_account(person)]
+        return [NavigationEntry(landing_page.PATH, "chat.people.title", link=path) for path in paths]
 
     @asynccontextmanager
     async def lifespan(_pages: live_updates.LiveUpdateHub) -> AsyncIterator[None]:
@@ -128,6 +136,7 @@ def build_app(chat_state: SharedChatState) -> WebApp:
                 landing_page.PATH, "chat.people.title", is_visible_to=partial(landing_page.may_use_chat, people)
             )
         ],
+        navigation_without_role=own_pages,
         lifespan=lifespan,
         own_authentication_path=PATH,
     )

@@ -18,8 +18,9 @@ from nodes.keys.principals import Principal, principal
 from nodes.keys.public_keys import allowed_directory, file_name, list_allow_list_files, owner_of
 from nodes.keys.secret_keys import load_secret
 from ops.chat.bootstrap import ANNOUNCER, ChatLocation
-from ops.cluster.sign_in_codes import create_sign_in_code, redeem_sign_in_code
+from ops.cluster.sign_in_codes import create_sign_in_code, hash_sign_in_code, redeem_sign_in_code
 from ops.web.authentication import SignedInUser, load_cookie_signer
+from ops.web.authentication.cookies import SignedOutCookies
 from ops.web.authentication.user import BLOCKED
 
 SESSION_S: Final = 30 * 24 * 3600
@@ -33,6 +34,7 @@ class ChatUserSessions:
         self._key_directory: Path = location.config.keys
         self._cluster_directory = location.rooms_directory
         self._cookie_signer: URLSafeTimedSerializer = load_cookie_signer(location.rooms_directory, "chat")
+        self._signed_out = SignedOutCookies(location.rooms_directory, "chat-signed-out", SESSION_S)
         self._fingerprints_by_principal: dict[Principal, str] = {}
 
     def list_participants(self) -> Sequence[Principal]:
@@ -60,9 +62,19 @@ class ChatUserSessions:
         owner = _parse_person(redeem_sign_in_code(self._cluster_directory, code, expires=False) or "")
         if owner is None or owner.name != name or not self._has_allowed_key(owner):
             return None
-        cookie = self._cookie_signer.dumps([str(owner), self._fingerprints_by_principal[owner], generation])
+        # The code's hash tells apart two sessions that begin within a second.
+        fields = [str(owner), self._fingerprints_by_principal[owner], generation, hash_sign_in_code(code)]
+        cookie = self._cookie_signer.dumps(fields)
         assert isinstance(cookie, str)
         return cookie
+
+    def sign_out(self, cookie: str) -> None:
+        """End a link's session, which only this machine accepts. Raises OSError."""
+        try:
+            self._cookie_signer.loads(cookie, max_age=SESSION_S)
+        except BadData:
+            return
+        self._signed_out.add(_without_signature(cookie))
 
     def principal_for_cookie(self, name: str, cookie: str, generation: int = 0) -> Principal | None:
         """Return the person that a session cookie identifies, if it is for `name`'s page and their key is allowed.
@@ -74,7 +86,7 @@ class ChatUserSessions:
         except BadData, ValueError, TypeError:
             return None
         cookie_generation = rest[0] if rest else 0  # older cookies have none
-        if cookie_generation < generation:
+        if cookie_generation < generation or _without_signature(cookie) in self._signed_out:
             return None
         owner = _parse_person(text)
         is_same = owner is not None and owner.name == name and self._is_key_allowed(owner, fingerprint)
@@ -109,6 +121,11 @@ class ChatUserSessions:
 
     def _is_key_allowed(self, owner: Principal, fingerprint: str) -> bool:
         return (allowed_directory(self._key_directory) / f"{file_name(owner)}.{fingerprint}.toml").exists()
+
+
+def _without_signature(cookie: str) -> str:
+    """Return the part of a cookie that identifies its session. A signature has several valid spellings in Base64."""
+    return cookie.rpartition(".")[0]
 
 
 def _parse_person(text: str) -> Principal | None:

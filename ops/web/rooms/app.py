@@ -19,6 +19,7 @@ from ops.web.live.cluster_status import ClusterStatusCache
 from ops.web.live.log_follower import LogFollower
 from ops.web.live.log_verification import LogVerifier
 from ops.web.live.overviews import publish_hourly_ticks
+from ops.web.navigation import NavigationEntry
 from ops.web.rooms.pages import manual, today, tour
 from ops.web.rooms.pages.administration import (
     access,
@@ -56,7 +57,7 @@ from ops.web.rooms.pages.room_changes.closure_steps import ClosureStepPages
 from ops.web.rooms.pages.schedules import calendars, public_timetable, rooms, utilization, week
 from ops.web.rooms.pages.uploads import example_files, file_downloads, import_undo, imports
 from ops.web.routes import Access
-from ops.web.server import NavigationEntry, WebApp
+from ops.web.server import WebApp
 from ops.web.views.day_filter import NOW
 from ops.web.views.links import BOOKING_PATH, MEETING_PATH, SEARCH_PATH
 from ops.web.views.room_map import RoomMapBuilder, publish_history_update

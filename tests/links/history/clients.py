@@ -210,7 +210,7 @@ class CommandClient(Writer):
 
     def create_token(self):
         with self._record() as operation:
-            result = self._run(f"aulario web token new {operation.id}")
+            result = self._run(f"aulario web token new {operation.id} --as auditor:local")
             if _is_certain(result):
                 token = Token(operation.id, result.stdout.strip())
                 self._observe(operation, token.facts(), token.facts())

@@ -33,6 +33,7 @@ from ops.web.authentication.oidc.claims import (
 )
 from ops.web.authentication.oidc.errors import SignInRefused, SignInUnavailable
 from ops.web.authentication.oidc.job import SignInJob
+from ops.web.authentication.oidc.sign_outs import SignOutForwarder
 from ops.web.authentication.roles import RoleResolver
 from ops.web.authentication.user import BLOCKED, NO_ROLE, OTHER_SUBJECT, OidcSession, SignedInUser
 lazy from ops.web.authentication.oidc.provider import ProviderClient
@@ -53,6 +54,7 @@ class OidcSessions:
         self._roles = roles
         self._audit_trail = audit_trail
         self._signed_out = SignedOutCookies(directory)
+        self.sign_outs = SignOutForwarder(grants, self._user_for_session)
         self._provider: ProviderClient | None = None
         self._job = SignInJob(self._read_credentials, self._check_provider)
         self._claims_by_session: dict[str, dict[str, str]] = {}
@@ -88,6 +90,11 @@ class OidcSessions:
         if person.identities:
             self._audit_trail.record(person, "signed in")
         return COOKIE_PREFIX + self.signer("session").dumps(session)
+
+    def sign_out(self, session: OidcSession) -> bool:
+        """End a session on this machine, and then its account's sessions on all. Return False if that must wait."""
+        self._signed_out.add(session.id)
+        return self.sign_outs.submit(session)
 
     def received_claims(self, session: OidcSession) -> dict[str, str]:
         """Return the claims of a recent session without a role. They are kept only in this process's memory."""

@@ -103,7 +103,7 @@ def test_a_restored_cluster_keeps_the_backup_of_an_unrelated_one(backed_up):
 @pytest.mark.slow
 def test_after_a_restore_to_several_machines_the_printed_commands_name_the_joined_directory(backed_up):
     home = backed_up.home
-    run(home, "web", "token", "new", "sis")
+    run(home, "web", "token", "new", "sis", "--as", "auditor:local")
     run(home, "web", "calendar", "new", allocations(home, "cluster")[0]["classrooms"][0])
     run(home, "backup", "backup")
     output = run(home, "restore", "backup", "--dir", "restored", A, B, WITNESS).stdout

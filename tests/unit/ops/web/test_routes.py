@@ -9,6 +9,7 @@ from ops.web.authentication import SignedInUser, UserSessions
 from ops.web.routes import Access, PageRoute
 from ops.web.server import WebApp, build_asgi_app
 from ops.web.sessions import check_session
+from projections.rooms.queries.visibility import VISITOR
 
 
 @pytest.mark.parametrize(
@@ -29,6 +30,8 @@ def test_the_site_does_not_start_with_a_missing_or_wrong_declaration(tmp_path, r
     ("identities", "expected"),
     [
         (None, "PUBLIC"),
+        ((), "PUBLIC"),
+        ((principals.Principal("user", "ana"),), "PUBLIC"),
         ((principals.REQUESTER,), "PUBLIC SIGNED_IN REQUESTERS"),
         ((principals.Principal("auditor", "ana"),), "PUBLIC SIGNED_IN STAFF"),
         ((principals.program(1),), "PUBLIC SIGNED_IN STAFF PROGRAMS"),
@@ -39,3 +42,8 @@ def test_the_site_does_not_start_with_a_missing_or_wrong_declaration(tmp_path, r
 def test_each_role_has_its_routes(identities, expected):
     person = None if identities is None else SignedInUser(None, "", identities, "ana")
     assert [access.name for access in Access if access.allows(person)] == expected.split()
+
+
+@pytest.mark.parametrize("identities", [(), (principals.Principal("user", "ana"),), (principals.VISITOR,)])
+def test_a_person_without_a_role_reads_what_a_visitor_reads(identities):
+    assert SignedInUser(None, "", identities, "ana@example.edu").reader == VISITOR

@@ -14,6 +14,9 @@ from ops.cluster.grants.model import DAY_US
 from ops.config.application_lookup import initial_principals
 from ops.config.directory import config_in_force, prepare_cluster
 from ops.web.authentication import UserSessions, load_cookie_signer
+from ops.web.authentication.user import NO_ROLE, OidcSession
+from projections.rooms.directory.events import FormatLevelRaised, KeyRevoked
+from projections.rooms.directory.format_levels import SIXTH_LEVEL
 
 COORDINATOR = (principal("faculty:1"), principal("program:1/*"))
 
@@ -48,6 +51,31 @@ def test_repeated_as_option_grants_every_principal_until_one_key_is_revoked(peop
     assert aulario("keys", "revoke", "program:1/*").exit_code == 0
     assert people.user_for_cookie(cookie) is None
     assert not people.is_session_valid(person)
+
+
+def test_sign_out_ends_a_console_sessions_open_connections(people, aulario, operator):
+    cookie = people.sign_in(code_in(aulario("web", "link")))
+    person = people.user_for_cookie(cookie)
+    assert people.sign_out(person, cookie)
+    assert people.user_for_cookie(cookie) is None
+    assert [people.is_session_valid(each) for each in (person, operator)] == [False, True]
+
+
+def test_sign_out_stays_on_its_machine_until_the_upgrade_is_finished(people):
+    people.grants.log.directory.apply(FormatLevelRaised(SIXTH_LEVEL), 1, 0)
+    assert people.oidc.sign_out(OidcSession("id", "ana@example.edu", "subject", True, 0, int(time.time()) + 60))
+    assert people.grants.files.sign_outs() == {}
+
+
+def test_revoked_key_ends_the_open_connections_of_a_configured_role(people):
+    people.roles.set_configured_people({"ana": ["auditor:local"]})
+    directory = people.grants.log.directory
+    directory.apply(FormatLevelRaised(SIXTH_LEVEL), 1, 0)
+    person = people.user_for_proxy_name("ana")
+    assert person.is_staff and people.is_session_valid(person)
+    directory.apply(KeyRevoked("auditor:local", people.keys.allowed_fingerprint(principal("auditor:local"))), 2, 0)
+    assert not people.is_session_valid(person)
+    assert people.user_for_proxy_name("ana").refusal == NO_ROLE
 
 
 def test_link_is_refused_if_any_principal_has_no_key(people, aulario, tmp_path):

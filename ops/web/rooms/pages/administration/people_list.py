@@ -73,7 +73,8 @@ def search_people(
         for grant in row.grants:
             principals.update(map(str, grant.principals))
         row.roles = roles_in_words(sorted(principals), faculties, translate)
-        # A configured user without roles is a reader. Most lecturers have no assigned role, and get it by teaching.
+        # Most lecturers have no assigned role, and get it by teaching. A configured user without one is listed with
+        # the staff, so that an operator notices it.
         row.is_staff = bool(principals - {str(REQUESTER)}) or (row.is_configured and not principals)
         text = fold_for_search(f"{row.name} {row.roles} {lecturer if row.is_lecturer else ''}")
         if all(word in text for word in words):

@@ -85,6 +85,8 @@ def write_other_files(directory):
     grants.write(AccessGrant(LINK, "a" * 64, ANA, 1, {REQUESTER: ""}))
     grants.write(AccessGrant(FEED, "b" * 64, "A1", 1, subject="room", creator=ANA))
     grants.add_revocation("c" * 10, "revoked", Attribution(ANA, OIDC))
+    for number, account in enumerate((ANA, JUANA)):
+        grants.add_sign_out(str(number), {"account": account})
 
 
 @pytest.fixture(scope="module")
@@ -176,6 +178,11 @@ def test_refilled_machine_offers_to_delete_the_files_that_it_cannot_search(machi
     assert_refused(machine, 2, "web/acts.jsonl")
     assert erase(machine, "--yes").returncode == 0
     assert not any((machine.directory / name).exists() for name in ("web/acts.jsonl", "web/lists", "logs/web.log"))
+
+
+def test_only_the_persons_unconfirmed_sign_out_is_deleted(machine):
+    erase_in_this_process(machine.directory, machine.order_seq)
+    assert list(GrantFiles(machine.directory).sign_outs().values()) == [{"account": JUANA}]
 
 
 def test_running_server_is_refused(machine):

@@ -15,6 +15,7 @@ from starlette.types import ASGIApp
 from nodes.keys.key_management import create_missing_keys
 from nodes.keys.principals import Principal
 from ops.chat.bootstrap import create_and_allow_keys, ensure_chat_directory, locate_chat
+from ops.cluster.sign_in_codes import create_sign_in_code
 from ops.config.application_lookup import initial_principals
 from ops.config.directory import config_in_force, prepare_cluster
 from ops.web.authentication import UserSessions
@@ -38,6 +39,7 @@ hosts = ["rooms.example.edu"]
 
 [web.people]
 "ana@example.edu" = ["operator:local", "user:ana"]
+"../ana" = ["auditor:local"]
 """
 PEOPLE = [Principal("user", name) for name in ("ana", "luis@example.edu", "José Ñandú")]
 
@@ -46,6 +48,7 @@ class Site(NamedTuple):
     app: ASGIApp
     follower: LogFollower
     term: str
+    directory: Path
 
 
 class Answer(NamedTuple):
@@ -72,7 +75,7 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Site:
     )
     parts = [rooms_part.build_app(config, directory, follower), messages]
     app, _ = build_asgi_app(parts, UserSessions(config, directory), config.web.hosts)
-    return Site(app, follower, config.term)
+    return Site(app, follower, config.term, directory)
 
 
 def scope_of(path: str, user: str | None, cookies: str, **extra: Any) -> dict[str, Any]:
@@ -117,10 +120,12 @@ def ask(site: Site, path: str, user: str | None = None, cookies: str = "", **for
 
 @pytest.mark.parametrize(("user", "page"), [("luis@example.edu", "luis@example.edu"), ("José Ñandú", "José Ñandú")])
 def test_proxy_sign_in_also_signs_in_to_the_chat(site: Site, user: str, page: str) -> None:
-    redirect = ask(site, "/mensajes", user)
+    redirect = ask(site, ask(site, "/mensajes", user).headers["location"], user)  # the user has no role
     assert (redirect.status, redirect.headers["location"]) == (303, f"/chat/{quote(page, safe='')}/")
     assert 'id="chat"' in ask(site, redirect.headers["location"], user).text
     assert 'id="sign-in"' in ask(site, "/chat/ana/", user).text
+    refusal = ask(site, ask(site, "/aulas", user).headers["location"], user).text
+    assert "no tiene ningún rol" in refusal and f'href="{redirect.headers["location"]}"' in refusal
 
 
 def test_configuration_maps_a_proxy_user_to_a_chat_user(site: Site) -> None:
@@ -130,7 +135,7 @@ def test_configuration_maps_a_proxy_user_to_a_chat_user(site: Site) -> None:
 
 
 def test_an_operators_link_works_once_and_opens_a_session_of_30_days(site: Site) -> None:
-    assert ask(site, "/mensajes", "luis@example.edu", persona="user:ana").status == 403
+    assert ask(site, "/mensajes", "../ana", persona="user:ana").status == 403
     address = ask(site, "/mensajes", "ana@example.edu", persona="user:ana").headers["location"]
     link_page = ask(site, address, "ana@example.edu").text
     assert "command code" not in ask(site, address, "ana@example.edu").text
@@ -140,6 +145,17 @@ def test_an_operators_link_works_once_and_opens_a_session_of_30_days(site: Site)
     assert cookie["max-age"] == str(30 * 24 * 3600)
     assert 'id="chat"' in ask(site, path, cookies=f"{cookie.key}={cookie.value}").text
     assert ask(site, path, code=code).status == 403
+
+
+def test_signing_out_ends_copies_of_a_links_cookie_but_not_the_next_session(site: Site) -> None:
+    def sign_in() -> str:
+        code = create_sign_in_code(site.directory, "user:ana", expires=False)
+        return ask(site, "/chat/ana/", code=code).headers["set-cookie"].partition(";")[0]
+
+    cookie = sign_in()
+    assert ask(site, "/chat/ana/salir", cookies=cookie, id="1").status == 303
+    assert 'id="chat"' in ask(site, "/chat/ana/", cookies=sign_in()).text
+    assert 'id="sign-in"' in ask(site, "/chat/ana/", cookies=cookie).text
 
 
 @asynccontextmanager
