@@ -57,6 +57,7 @@ def bench_cluster(
     clients: int,
     *,
     servers: int = SERVERS_MIN,
+    has_reserve: bool = False,
     faculties: int = 0,
     pattern: str | None = None,
     programs: Mapping[int, str] | None = None,
@@ -66,7 +67,7 @@ def bench_cluster(
     """Run a cluster with enough rooms for any benchmark term.
 
     Faculty ids 1 to `clients` get keys for connecting to the servers. The cluster also runs `faculties` faculty
-    processes, each with the given `programs`.
+    processes, each with the given `programs`. With `has_reserve`, the last server is the reserve.
     """
     numbers = range(1, 1 + faculties)
     names = {number: FacultyName("Ingeniería", programs) for number in numbers} if programs else None
@@ -84,6 +85,9 @@ def bench_cluster(
             one_round_trip=one_round_trip,
         )
         config = replace(base_config, catalog=directory / "rooms.csv", security=security)
+        if has_reserve:
+            *regular_servers, reserve = config.servers
+            config = replace(config, servers=(*regular_servers, replace(reserve, reserve=True)), min_copies=2)
         write_catalog(directory / "rooms.csv")
         ensure_keys(config, (principals.faculty(1 + number) for number in range(clients)))
         ensure_keys(config, (principals.program(number, program) for number in numbers for program in programs or ()))

@@ -85,6 +85,7 @@ class System(NamedTuple):
     show_default=True,
     help="Of the cluster; several are measured in turn.",
 )
+@click.option("--reserve", is_flag=True, help="Also measure each cluster with an additional reserve.")
 @click.option("--peers", is_flag=True, help="Redis and PostgreSQL, each with a replica, in turn with it.")
 @click.option(
     "--against",
@@ -104,6 +105,7 @@ def bench(
     connections: int,
     security: tuple[str, ...],
     servers: tuple[int, ...],
+    reserve: bool,
     peers: bool,
     baseline: Path | None,
     output: str,
@@ -124,6 +126,11 @@ def bench(
         systems[System(f"{OURS} {number}", *labels)] = partial(
             _our_cluster, template, mode, one_round_trip=not full_exchange, **options
         )
+        if reserve:
+            options_with_reserve = options | {"servers": number + 1, "has_reserve": True}
+            systems[System(f"{OURS} {number} + reserve", *labels)] = partial(
+                _our_cluster, template, mode, one_round_trip=not full_exchange, **options_with_reserve
+            )
         if baseline is not None:
             systems[System(f"{BASELINE} {number}", *labels)] = partial(_baseline, template, baseline, mode, **options)
     with ExitStack() as stack:
