@@ -18,6 +18,9 @@ FOLLOWED_BATCHES_MAX = 2 * TAIL_BATCHES_MAX
 It is twice the number that the primary may have in flight.
 """
 
+DEFERRED_FRAMES_MAX = STASH_FRAMES_MAX // 2
+"""The most frames that a resting reserve collects for one write. They pass through the buffer for early batches."""
+
 
 class BackupRole:
     """The state of a backup during one epoch.
@@ -47,6 +50,7 @@ class BackupRole:
         """The commit point in the last beacon, if a batch was waiting then."""
         self._blocked_since_us = now_us
         self._out_of_order_batches: dict[int, Batch] = {}
+        self._deferred_frames: list[Frame] = []
         self._fetch_sent_us: int | None = None
         self._fetch_position = EMPTY
         self._gap_since_us: int | None = None
@@ -65,7 +69,28 @@ class BackupRole:
     # -- frames and beacons
 
     def on_frame(self, frame: Frame, now_us: int) -> None:
-        """Handle a batch streamed by the primary: append it if it is next, buffer it if early, or ignore it (R2)."""
+        """Handle a batch streamed by the primary. A resting reserve collects batches until the next beacon (R22)."""
+        self._deferred_frames.append(frame)
+        if not self._may_defer_frames or len(self._deferred_frames) >= DEFERRED_FRAMES_MAX:
+            self._store_deferred_frames(now_us)
+
+    @property
+    def _may_defer_frames(self) -> bool:
+        """Whether this is a reserve that the register does not need, and that has every batch in the last beacon."""
+        node = self.node
+        assert node.register is not None
+        in_sync = node.register.in_sync
+        if not node.is_reserve or node.me in in_sync or len(in_sync) < node.wanted_copies:
+            return False
+        return self._has_received_beacon() and node.chain.head.seq >= self.primary_head_seq
+
+    def _store_deferred_frames(self, now_us: int) -> None:
+        # The newest go first: they are buffered as early batches, so that the oldest appends them all in one write.
+        while self._deferred_frames:
+            self._store_frame(self._deferred_frames.pop(), now_us)
+
+    def _store_frame(self, frame: Frame, now_us: int) -> None:
+        """Append a frame's batch if it is next, buffer it if it is early, or ignore it (R2)."""
         node = self.node
         batch = self._decode(frame.batch)
         head = node.chain.head
@@ -142,6 +167,7 @@ class BackupRole:
         if beacon.sent_us <= self._beacon_sent_us:
             node.count_ignored("beacon overtaken")
             return
+        self._store_deferred_frames(now_us)
         self._beacon_sent_us = beacon.sent_us
         self._track_blocked_commit(beacon, now_us)
         self.heard_us = now_us

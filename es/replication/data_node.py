@@ -30,6 +30,7 @@ from es.replication.messages import (
     unpack_register,
 )
 from es.replication.metadata_keys import CHALLENGE, PROMISED, PROPOSED, REGISTER
+from es.replication.reserve import RESERVE_COPIES_MIN
 from es.replication.timing import Timing
 from es.replication.witness_replies import OutstandingRequests
 
@@ -151,6 +152,11 @@ class DataNode:
     def is_reserve(self) -> bool:
         """Whether this node is the cluster's reserve (R22)."""
         return self.me.node == self.reserve
+
+    @property
+    def wanted_copies(self) -> int:
+        """The number of other members below which the reserve is needed (R22)."""
+        return max(self.min_copies, RESERVE_COPIES_MIN)
 
     @property
     def may_request_swap(self) -> bool:

@@ -7,7 +7,6 @@ from es.replication.clock_reading import LONG_AGO_US
 from es.replication.data_node import DataNode
 from es.replication.messages import Member, Register, sorted_members
 from es.replication.progress import ProgressTracker
-from es.replication.reserve import RESERVE_COPIES_MIN
 
 
 def members_to_claim(register: Register, claimant: Member, min_copies: int) -> set[Member]:
@@ -128,10 +127,6 @@ class InSyncChanges:
     def is_reserve_joining(self) -> bool:
         return self.pending is not None and self.pending.node == self._node.reserve
 
-    @property
-    def _wanted_copies(self) -> int:
-        return max(self._node.min_copies, RESERVE_COPIES_MIN)
-
     def _needs_reserve(self, now_us: int) -> bool:
         """Return whether too few in-sync members remain without the late ones.
 
@@ -139,7 +134,7 @@ class InSyncChanges:
         """
         assert self._node.register is not None
         in_sync = set(self._node.register.in_sync)
-        return len(in_sync - self._tracker.find_late_members(in_sync, now_us)) < self._wanted_copies
+        return len(in_sync - self._tracker.find_late_members(in_sync, now_us)) < self._node.wanted_copies
 
     def can_spare_reserve(self, now_us: int) -> bool:
         """Return whether the in-sync members other than the reserve supply enough copies."""
@@ -150,7 +145,7 @@ class InSyncChanges:
     def _suffice_without_reserve(self, members: set[Member]) -> bool:
         # A new epoch restarts the timeouts, so a member that is not late yet may be dead.
         working_members = members & {self._node.me, *self._tracker.acknowledging_members()}
-        return sum(member.node != self._node.reserve for member in working_members) >= self._wanted_copies
+        return sum(member.node != self._node.reserve for member in working_members) >= self._node.wanted_copies
 
     def _without_spare_reserve(self, members: set[Member], late_members: set[Member]) -> set[Member]:
         """Return `members` without the reserve if the others suffice. A reserve that is primary hands over instead."""

@@ -104,6 +104,20 @@ def test_failed_handovers_of_a_reserve_become_rare():
     assert trace.count("handed over") == 4  # after 0, 1, 3 and 7 s
 
 
+def test_a_resting_reserve_stores_the_batches_between_two_beacons_in_one_write():
+    cluster = ScriptedCluster(LEDGER, "abc", 2, "c")
+    cluster.run_for(1_000_000)
+    writes = []
+    disk_write = cluster.nodes["c"].disk.write
+    cluster.nodes["c"].disk.write = lambda write, now_us: (writes.append(len(write.batches)), disk_write(write, now_us))
+    for number in range(20):
+        cluster.client.send_command(["credit", f"x{number}", "5"], "a")
+        cluster.run_for(10_000)
+    cluster.run_for(100_000)
+    assert cluster.nodes["c"].log.head() == cluster.nodes["a"].log.head()
+    assert max(writes) >= 4
+
+
 def test_reserve_reports_its_state():
     cluster = ScriptedCluster(LEDGER, "abc", 2, "c")
 
