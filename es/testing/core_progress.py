@@ -47,15 +47,16 @@ def await_core_progress(cluster: FaultyCluster, core: Collection[str]) -> str:
     cluster.run_for(cluster.remaining_hang_us + cluster.timing.grace_us)  # earlier messages may still confirm writes
     acknowledged_seq = cluster.checker.acknowledged_seq
     assert cluster.witness is not None
-    # A takeover that was already due may go to a server outside the core, which then starts another wait.
+    # A server outside the core may still win an epoch, with a takeover or a late swap, which starts another wait (R21).
     for _ in cluster.nodes:
-        primary, wait_us = cluster.register.primary, cluster.witness.stuck_primary.wait_us
+        register, wait_us = cluster.register, cluster.witness.stuck_primary.wait_us
         deadline_us = cluster.now_us + (wait_us or 0) + MARGIN_US
         while cluster.now_us < deadline_us:
             cluster.run_for(20_000)
             if cluster.checker.acknowledged_seq > acknowledged_seq:
                 return SERVED
-        if cluster.register.primary == primary:
+        has_late_swap = cluster.register.epoch > register.epoch and register.primary.node not in core
+        if cluster.register.primary == register.primary and not has_late_swap:
             break
     if limit := NO_TAKEOVERS_LEFT if wait_us is None else _find_limit(cluster, core):
         return limit
