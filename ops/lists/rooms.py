@@ -37,6 +37,7 @@ from ops.lists.tables.columns import (
 )
 from ops.lists.tables.row_cleanup import is_total_label
 from ops.lists.tables.table_detection import DetectedTable, find_table, read_columns
+from ops.text.places import NO_BUILDING
 from projections.rooms.directory.events import ImportAnswersSaved
 from projections.rooms.directory.import_answers import ANSWERS_BYTES_MAX, MEANINGS_MAX, ROOM_LISTS, are_within_limits
 from projections.rooms.directory.state import Directory
@@ -53,9 +54,6 @@ from projections.rooms.domain.catalog import (
 )
 from projections.rooms.domain.limits import LABELS_MAX
 from projections.rooms.domain.name_matching import normalize_name
-
-NO_BUILDING: Final = "Campus"
-"""The building assigned to all rooms if the file names no buildings."""
 
 TYPE_LABEL_CHARS_MAX: Final = 40
 """A longer room type is treated as a description and does not become a label."""

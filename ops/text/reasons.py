@@ -5,6 +5,7 @@ from typing import Final
 from ops.text.translations import Translations
 from projections.rooms.directory.grants import FEED_REPLACED
 from projections.rooms.domain.taken_dates import AROUND_TAKEN_DATES
+from projections.rooms.domain.term_rules import OTHER_ROOM
 from projections.rooms.events import SAMPLES_REPLACED
 
 ROW_CHANGED: Final = "its row in the list was changed"
@@ -19,7 +20,6 @@ USED_LIST: Final = "the list's values were chosen"
 FREE_ROOM_BOOKED: Final = "a room became free"
 REVOKED: Final = "revoked"
 SIGNED_OUT: Final = "signed out"
-OTHER_ROOM: Final = "approved with another room"
 _OWN_REASONS: Final = {
     OTHER_ROOM: "story.other_room",
     SAMPLES_REPLACED: "story.samples_replaced",

@@ -13,13 +13,12 @@ from nodes.rooms.wire.messages import PlacementsRequest, RegistrarAnswer, Res
 from ops.errors import ErrorKind
 from ops.services.errors import InvalidInput
 from ops.services.plans import Actor
-from ops.text.reasons import OTHER_ROOM
 from projections.rooms import commands
 from projections.rooms.commands import Answer, Change, Reserve
 from projections.rooms.domain.catalog import LAB, Room
 from projections.rooms.domain.requirements import NO_SUCH_ROOM, Requirements
 from projections.rooms.domain.term_calendar import requested_times
-from projections.rooms.domain.term_rules import find_break
+from projections.rooms.domain.term_rules import OTHER_ROOM, find_break
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.policies.best_fit import rooms_suitable_for

@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 
 from ops.config import time_zone
 from ops.text.meeting_times import time_range_in_words, weeks_in_words
-from ops.text.room_ranges import abbreviate_room_ids
+from ops.text.places import abbreviated_place
 from ops.text.translations import Translations
 from ops.web.live.log_follower import LogFollower
 from ops.web.views.booking_limits import terms_being_prepared
@@ -207,11 +207,5 @@ def _meeting_lines(
 
 
 def format_rooms_with_building(rooms: Sequence[Room]) -> str:
-    """Format room ids, adding the building unless the ids contain it: `B01-C01–B01-C03` or `203 (Ciencias)`."""
-    texts = []
-    in_buildings = sorted(rooms, key=lambda room: (name_sort_key(room.building), name_sort_key(room.id)))
-    for building, members in groupby(in_buildings, lambda room: room.building):
-        ids = [room.id for room in members]
-        text = abbreviate_room_ids(ids) or ""
-        texts.append(text if all(building in room_id for room_id in ids) else f"{text} ({building})")
-    return "; ".join(texts)
+    """Name rooms in the order of their buildings and names."""
+    return abbreviated_place(sorted(rooms, key=lambda room: (name_sort_key(room.building), name_sort_key(room.id))))

@@ -20,8 +20,9 @@ from ops.web.views.date_fields import describe_breaks
 from ops.web.views.links import MEETING_PATH, day_url, meeting_url, url_with_query
 from ops.web.views.request_meetings import meeting_rows
 from ops.web.views.selected_meeting import SelectedMeeting, has_ended, selected_meeting
+from projections.rooms.domain.requested_dates import is_single_date
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.columns import CONFIRMED, DENIED
+from projections.rooms.history.columns import CONFIRMED, DENIED, RELEASED
 from projections.rooms.queries.cancellations import CancelledMeetings
 from projections.rooms.queries.request_schedules import Schedule, room_ids_of, schedule_of
 
@@ -42,6 +43,7 @@ def booking_page_context(request: Request, follower: LogFollower, booking: Booki
         "requirements": booking.requirements,
         "headline": _request_headline(booking, room_ids, schedule, named_meeting, translate),
         "class_link": class_link_in_words(signed_in_user(request).reader.view(booking), translate),
+        "name_in_heading": _name_in_heading(booking),
         "meets": meetings_in_words(schedule.when, translate),
         "lacks_room": booking.reported_state == CONFIRMED
         and (schedule.unplaced is not None or bool(booking.to_state().unseated_during(schedule.when.times))),
@@ -88,6 +90,15 @@ def _meeting_context(selected: SelectedMeeting, shows_all: bool, translate: Tran
     }
 
 
+def _name_in_heading(booking: Booking) -> str:
+    """Name a cancelled exam or make-up class by its title, because the class whose name it has still meets."""
+    title = booking.requirements.title
+    is_cancelled_event = booking.reported_state == RELEASED and is_single_date(booking.at(0).requirements)
+    if is_cancelled_event and title not in booking.full_name:
+        return f"{title} ({booking.full_name})"
+    return booking.full_name
+
+
 def _request_headline(
     booking: Booking,
     room_ids: Sequence[str],
@@ -95,7 +106,7 @@ def _request_headline(
     selected: SelectedMeeting | None,
     translate: Translations,
 ) -> str:
-    values = {"program": booking.full_name, "count": len(room_ids)}
+    values = {"program": _name_in_heading(booking), "count": len(room_ids)}
     if selected is not None and selected.rooms and booking.reported_state == CONFIRMED:
         selected_ids = [room.id for room in selected.rooms]
         rooms = named_rooms(selected_ids, translate)

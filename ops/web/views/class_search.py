@@ -1,6 +1,5 @@
 """Find the classes that match a text, each with its next meetings."""
 
-from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from datetime import date, timedelta
 from functools import partial
@@ -9,8 +8,9 @@ from typing import Final, NamedTuple
 from ops.services.calendars.class_bookings import is_exam, make_up_numbers, open_announcements
 from ops.services.calendars.class_keys import PublishedClass, address_of_booking, classes_of_booking
 from ops.text.dates import date_in_words, meetings_in_words
+from ops.text.meeting_notes import change_in_words
 from ops.text.meeting_times import time_range_in_words
-from ops.text.room_ranges import abbreviate_room_ids
+from ops.text.places import abbreviated_place
 from ops.web.views.links import PROGRAM, SECTION, request_url, url_with_query
 from ops.web.views.schedule_blocks import Audience
 from ops.web.views.schedule_context import ScheduleContext
@@ -24,7 +24,7 @@ from projections.rooms.domain.section_titles import other_titles
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CLOSED, CONFIRMED, DENIED, HELD
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.dated_schedule import MOVED
+from projections.rooms.queries.meeting_status import meeting_statuses
 from projections.rooms.queries.pending_decisions import open_denials_among
 from projections.rooms.queries.years import is_year
 
@@ -170,8 +170,8 @@ def _describe_class(context: ScheduleContext, booking: Booking) -> FoundClass:
     day = min(lines_by_day, default=None)
     lines = [line for day_lines in lines_by_day.values() for line in day_lines]
     if not lines:
-        rooms = [booking.term.catalog.ids[placement.room] for placement in booking.placements]
-        place = abbreviate_room_ids(list(dict.fromkeys(rooms))) or translate("search.no_room")
+        rooms = [booking.term.catalog.rooms[placement.room] for placement in booking.placements]
+        place = abbreviated_place(dict.fromkeys(rooms)) or translate("search.no_room")
         lines = [MeetingLine(meetings_in_words(times, translate) or translate("week.all_day"), place, not rooms)]
     titles = dict.fromkeys((booking.requirements.title, *other_titles(booking.requirements).values()))
     title = " / ".join(each for each in titles if each not in ("", booking.name))
@@ -206,26 +206,21 @@ def _meeting_days(booking: Booking, hours: Hours) -> set[date]:
 
 
 def _describe_day(context: ScheduleContext, booking: Booking, day: date) -> Iterator[MeetingLine]:
-    builder, translate = context.builder, context.builder.translate
+    translate = context.builder.translate
     relative_days = {context.today: "search.today", context.today + timedelta(1): "search.tomorrow"}
     day_text = translate(relative_days[day]) if day in relative_days else date_in_words(day, translate, weekday=True)
-    meetings_by_time = defaultdict(list)
     denials = {booking.number: Times.of(booking.hours)} if booking.state == DENIED else None
-    for meeting in context.schedule.meetings_of_requests([booking.number], day, denials):
-        meetings_by_time[meeting.start, meeting.end].append(meeting)
-    for times, meetings in meetings_by_time.items():
-        when = f"{day_text}, {time_range_in_words(*times)}"
-        current = [meeting for meeting in meetings if meeting.change is None]
-        rooms = abbreviate_room_ids([meeting.room.id for meeting in current if meeting.room])
-        if not current:
-            yield MeetingLine(when, builder.build_meeting_block(meetings[0]).note, is_problem=True)
-        elif not rooms:
+    for status in meeting_statuses(context.schedule.meetings_of_requests([booking.number], day, denials)):
+        when = f"{day_text}, {time_range_in_words(status.meeting.start, status.meeting.end)}"
+        place = abbreviated_place(status.rooms)
+        if status.change is not None:
+            yield MeetingLine(when, change_in_words(status, translate), is_problem=True)
+        elif not place:
             yield MeetingLine(when, translate("search.no_room"), is_problem=True)
         elif booking.state == HELD:
-            yield MeetingLine(when, translate("search.held", rooms=rooms))
+            yield MeetingLine(when, translate("search.held", rooms=place))
         else:
-            is_moved = any(meeting.change and meeting.change.kind == MOVED for meeting in meetings)
-            yield MeetingLine(when, translate("search.moved", rooms=rooms) if is_moved else rooms)
+            yield MeetingLine(when, translate("search.moved", rooms=place) if status.former_rooms else place)
 
 
 def _class_url(context: ScheduleContext, booking: Booking) -> str:

@@ -1,20 +1,25 @@
 """The meetings, warnings and bookings that *My week* shows."""
 
+from collections.abc import Iterator, Sequence
 from datetime import date, timedelta
+from functools import cache, partial
 from typing import NamedTuple
 
 from ops.config.time_zone import today
-from ops.text.dates import dates_in_words, meeting_in_words
+from ops.text.dates import dates_in_words
+from ops.text.meeting_notes import change_in_words
+from ops.text.places import place_in_words
 from ops.text.translations import Translations
 from ops.web.views.links import meeting_url
-from ops.web.views.selected_meeting import has_ended, rooms_of_meeting
+from ops.web.views.selected_meeting import has_ended
 from projections.rooms.domain.periods import Times
-from projections.rooms.domain.series import Series
 from projections.rooms.domain.term_calendar import Occurrence
-from projections.rooms.domain.term_rules import has_begun
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CONFIRMED, DENIED
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.dated_schedule import ScheduledMeeting, TermSchedule
+from projections.rooms.queries.denial_trace import DenialTrace
+from projections.rooms.queries.meeting_status import MeetingStatus, meeting_statuses
 from projections.rooms.queries.personal_bookings import PersonalBooking, personal_bookings, scheduled_among
 from projections.rooms.queries.request_schedules import schedule_of_booking
 from projections.rooms.queries.years import is_year
@@ -40,7 +45,14 @@ class PersonalWeek:
     def __init__(self, history: RequestHistory, account: str, monday: date, translate: Translations) -> None:
         self._translate = translate
         self.days = [monday + timedelta(offset) for offset in range(7)]
-        meetings = _meetings_by_booking(history, account, min(monday, today()))
+        self._history = history
+        self._schedule_of = cache(partial(TermSchedule, history, today(), hides_drafts=True, account=account))
+        since = min(monday, today())
+        current = [
+            each for each in personal_bookings(history, account) if not each.calendar or each.calendar.last >= since
+        ]
+        self._seen_bookings = {booking.number: booking for booking in _bookings_seen(history, current)}
+        meetings = _meetings_by_booking(history, current)
         bookings = sorted(meetings, key=lambda booking: (_term_sort_key(history, booking), _date_sort_key(booking)))
         self._meetings = {booking: meetings[booking] for booking in bookings}
         # A booking that was replaced or undone keeps its past meetings, but must not be listed as a cancelled class.
@@ -56,18 +68,15 @@ class PersonalWeek:
             # A booking without times is always under way, and would hide every class.
             if upcoming and booking.requirements.hours and not booking.is_pending_request:
                 candidates[upcoming] = booking
-        first = min(candidates, default=None)
-        return None if first is None else self._build_entry(candidates[first], first)
+        if not candidates:
+            return None
+        first = min(candidates)
+        entries = (entry for entry in self._entries_on(first.day) if entry.booking.row == candidates[first].row)
+        return next((entry for entry in entries if entry.takes_place and not has_ended(entry.meeting)), None)
 
     def entries(self) -> list[WeekEntry]:
         """Return the week's meetings in order, with those that were cancelled or moved to another time."""
-        entries = []
-        for booking, meetings in self._meetings.items():
-            entries += [self._build_entry(booking, meeting) for meeting in meetings if meeting.day in self.days]
-            for meeting, note in self._former_meetings(booking).items():
-                if meeting.day in self.days:
-                    entries.append(WeekEntry(meeting, booking, note=note, takes_place=False))
-        return sorted(entries, key=lambda entry: entry.meeting)
+        return [entry for day in self.days for entry in self._entries_on(day)]
 
     def break_names(self) -> dict[date, str]:
         names = {}
@@ -92,44 +101,54 @@ class PersonalWeek:
             missing.append((booking, dates))
         return missing
 
-    def _build_entry(self, booking: Booking, meeting: Occurrence) -> WeekEntry:
-        rooms = _room_ids(booking, meeting)
+    def _entries_on(self, day: date) -> list[WeekEntry]:
+        parts = [part for booking in self._seen_bookings.values() for part in self._own_parts(booking, day)]
+        return [self._build_entry(status) for status in meeting_statuses(parts)]
+
+    def _own_parts(self, booking: PersonalBooking, day: date) -> Iterator[ScheduledMeeting]:
+        schedule = self._schedule_of(booking.term.name)
+        complete = self._history.booking(booking.row, schedule.seq)
+        if complete.state == DENIED:
+            parts = schedule.meetings_of_denial(complete, Times.of(booking.hours) - booking.superseded, day)
+        else:
+            parts = schedule.meetings_of(complete, day)
+        for part in parts:
+            # A meeting takes its instructors along to its new time.
+            change = part.change
+            new_time = change.to if change is not None and change.request == part.request else None
+            is_own = booking.is_own(new_time or Occurrence(day, part.start, part.end))
+            if is_own and schedule.was_open_at(day, part.start):
+                yield part
+
+    def _build_entry(self, status: MeetingStatus) -> WeekEntry:
+        meeting = Occurrence(status.meeting.day, status.meeting.start, status.meeting.end)
+        booking = self._seen_bookings[status.meeting.request]
+        if status.change is not None:
+            return WeekEntry(meeting, booking, note=change_in_words(status, self._translate), takes_place=False)
         note = ""
         if booking.is_pending_request:
             note = self._translate("my_requests.states.held")
-        elif rooms and (former_rooms := self._former_rooms(booking, meeting, rooms)):
-            note = self._translate("my_week.instead_of", rooms=", ".join(former_rooms))
-        return WeekEntry(meeting, booking, ", ".join(rooms), note)
-
-    def _former_rooms(self, booking: Booking, meeting: Occurrence, rooms: list[str]) -> list[str]:
-        """Return the rooms from which a meeting was last moved, if the lecturer may still expect it there."""
-        used_rooms = {booking.term.catalog.ids[placement.room] for placement in booking.placements}
-        if not booking.owner and used_rooms == set(rooms):  # most classes, whose many revisions are enrollments
-            return []
-        for seq in reversed(_moves_in_force(booking, meeting)):
-            former_rooms = _room_ids(booking.at(seq - 1), meeting)
-            # A class that left a room for the whole term, as when it was planned, has never met there.
-            if former_rooms and former_rooms != rooms and (booking.owner or used_rooms.issuperset(former_rooms)):
-                return former_rooms
-        return []
-
-    def _former_meetings(self, booking: PersonalBooking) -> dict[Occurrence, str]:
-        """Return a note for each meeting that was cancelled or moved to another time."""
-        if booking.state != CONFIRMED or booking.calendar is None or not booking.requirements.hours:
-            return {}
-        series = Series.of(booking.requirements, booking.calendar)
-        translate = self._translate
-        cancelled = filter(booking.is_own, series.cancelled_meetings)
-        notes = dict.fromkeys(cancelled, translate("my_requests.states.released"))
-        for actual, original in series.moved_meetings.items():
-            if actual != original and booking.is_own(actual):
-                notes[original] = translate("my_week.moved_to", when=meeting_in_words(actual, translate))
-        return notes
+        elif status.rooms and status.former_rooms:
+            note = self._translate("my_week.instead_of", rooms=place_in_words(status.former_rooms))
+        return WeekEntry(meeting, booking, place_in_words(status.rooms), note)
 
 
-def _meetings_by_booking(history: RequestHistory, account: str, since: date) -> dict[PersonalBooking, list[Occurrence]]:
-    """Return a person's classes and requests in the terms that had not ended by `since`, with their meetings."""
-    current = [each for each in personal_bookings(history, account) if not each.calendar or each.calendar.last >= since]
+def _bookings_seen(history: RequestHistory, bookings: Sequence[PersonalBooking]) -> Iterator[PersonalBooking]:
+    """Yield the bookings that have or once had dated meetings in a person's week."""
+    superseded = DenialTrace.around(history, bookings).superseded_meetings()
+    for booking in bookings:
+        if booking.calendar is None:
+            continue
+        if booking.row in superseded:
+            yield PersonalBooking(booking, booking.account, superseded[booking.row])
+        elif booking.confirmed_seq or booking.is_pending_request:
+            yield booking
+
+
+def _meetings_by_booking(
+    history: RequestHistory, current: Sequence[PersonalBooking]
+) -> dict[PersonalBooking, list[Occurrence]]:
+    """Return the classes and requests that a person's page lists, with their meetings."""
     scheduled = {each.row: each for each in scheduled_among(history, current)}
     meetings = {}
     for booking in (scheduled.get(each.row, each) for each in current):
@@ -152,31 +171,3 @@ def _date_sort_key(booking: PersonalBooking) -> tuple[date, int]:
         if not has_ended(meeting):
             return meeting.day, meeting.start
     return date.max, -booking.number
-
-
-def _moves_in_force(booking: Booking, meeting: Occurrence) -> list[int]:
-    """Return the events that changed a meeting's rooms, without undone moves and their undos."""
-    seqs: list[int] = []
-    for seq in booking.revision_seqs:
-        if _room_ids(booking.at(seq - 1), meeting) == _room_ids(booking.at(seq), meeting):
-            continue
-        if seqs and _restores_rooms(booking.at(seqs[-1] - 1), booking.at(seq), meeting):
-            seqs.pop()
-        else:
-            seqs.append(seq)
-    return seqs
-
-
-def _restores_rooms(earlier: Booking, later: Booking, meeting: Occurrence) -> bool:
-    """Recognize an undo, which the log does not mark. Unlike one meeting's return, it restores all coming meetings."""
-    moment = later.history.moment(later.seq)
-    meetings = later.dated_times(Times.of(later.hours)).occurrences() if later.calendar else ()
-    coming = [each for each in meetings if not has_begun(each, moment)]
-    return all(_room_ids(earlier, each) == _room_ids(later, each) for each in (meeting, *coming))
-
-
-def _room_ids(booking: Booking, meeting: Occurrence) -> list[str]:
-    """Return a meeting's rooms. An earlier version of the booking is read with today's dates and room names."""
-    calendar = booking.term.calendar_at(booking.history.seq)
-    state = booking.to_state()._replace(catalog=booking.term.catalog, calendar=calendar)
-    return [room.id for room in rooms_of_meeting(state, meeting)]

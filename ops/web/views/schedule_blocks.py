@@ -3,7 +3,6 @@
 Templates get only blocks, so the `Audience` decides here what a page can reveal.
 """
 
-from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import date, datetime
@@ -11,27 +10,22 @@ from itertools import pairwise
 from typing import Final, NamedTuple
 
 from es.text_cache import text_cache
-from ops.text.dates import date_in_words
+from ops.text.meeting_notes import change_in_words
 from ops.text.meeting_times import time_range_in_words, weeks_in_words
+from ops.text.places import place_in_words
 from ops.text.reasons import translated_reason
 from ops.text.translations import Translations
 from ops.web.views.booking_limits import BookingLimits
-from ops.web.views.links import booking_url, meeting_url, request_url, url_with_query
+from ops.web.views.links import PROGRAM, ROOM, booking_url, meeting_url, request_url, url_with_query
 from ops.web.views.word_search import matches_all_words
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
 from projections.rooms.domain.name_matching import search_key
 from projections.rooms.domain.section_titles import further_sections_with_titles
 from projections.rooms.domain.term_rules import FACULTY_ROLE
-from projections.rooms.queries.dated_schedule import (
-    CANCELLED,
-    MOVED,
-    DatedSchedule,
-    MeetingChange,
-    RoomDay,
-    ScheduledClosure,
-    ScheduledMeeting,
-)
+from projections.rooms.queries.dated_schedule import DatedSchedule, RoomDay, ScheduledClosure, ScheduledMeeting
+from projections.rooms.queries.former_meetings import MOVED
+from projections.rooms.queries.meeting_status import MeetingStatus, meeting_statuses
 from projections.rooms.queries.timetable import DAY_MINUTES
 from projections.rooms.queries.visibility import Reader
 
@@ -50,9 +44,9 @@ _search_key: Final = text_cache(search_key)  # faculties and titles repeat
 class Audience(NamedTuple):
     """Who views a schedule, where its links lead, and the template that its pages extend.
 
-    A public audience sees names, titles, times and rooms. It gets no other detail, no enrollment, faculty, reason or
-    pending proposal, and no link except to the day and week views. A requester is a public audience with an
-    `owner`, who also sees their own requests, and the times of other people's.
+    A public audience sees names, titles, times and rooms. It gets no other detail, no enrollment, faculty or
+    reason, only the time of a pending proposal, and no link except to the day and week views. A requester is a public
+    audience with an `owner`, who also sees their own requests.
     """
 
     day_path: str
@@ -83,7 +77,7 @@ class Block(NamedTuple):
     """A range of time in a schedule, in minutes since midnight.
 
     kind        `weekly`, `single`, `held`, `problem`, `changed` (no longer here), `closed`, `free`, `wanted` or
-                `unavailable` (under the term's rules)
+                `unavailable` (under the term's rules, or held for a request that the reader may not see)
     note        what a viewer must not miss: a problem, or where the meeting went
     short_note  a shorter note, for narrow blocks
     details     further lines, as far as they fit
@@ -158,10 +152,6 @@ class BlockBuilder:
     def visible_meetings(self, meetings: Iterable[ScheduledMeeting]) -> list[ScheduledMeeting]:
         return [meeting for meeting in meetings if not self._is_hidden(meeting)]
 
-    def drawn_meetings(self, room_day: RoomDay) -> Sequence[ScheduledMeeting]:
-        """Return the meetings that get a block. Requesters also see the times of other people's requests."""
-        return self.visible_meetings(room_day.meetings) if self.audience.is_visitor else room_day.meetings
-
     def _is_hidden(self, meeting: ScheduledMeeting) -> bool:
         return meeting.is_held and self.audience.is_public and not self.audience.owns(meeting)
 
@@ -186,8 +176,7 @@ class BlockBuilder:
             for meeting in meetings
         ]
         blocks += [self._closure_block(closure, room) for closure in room_day.closures]
-        if self.audience.owner:
-            blocks += map(self._unnamed_request_block, filter(self._is_hidden, room_day.meetings))
+        blocks += map(self._unnamed_request_block, filter(self._is_hidden, room_day.meetings))
         unbookable_times = sorted(self.limits.unbookable_times(room, day))
         busy_times = sorted([*room_day.busy_times(), *unbookable_times])
         if wanted is not None and self.can_book(day) and is_free_during(busy_times, *wanted):
@@ -206,34 +195,28 @@ class BlockBuilder:
 
     def build_course_day_blocks(self, meetings: Iterable[ScheduledMeeting]) -> list[Block]:
         """Return one day of a course or instructor, with one block for each meeting, however many rooms it has."""
-        parts_by_meeting = defaultdict(list)
-        for meeting in self.visible_meetings(meetings):
-            parts_by_meeting[meeting.request, meeting.start, meeting.end].append(meeting)
-        return [self._build_block_for_all_rooms(parts) for parts in parts_by_meeting.values()]
+        return [self._build_block_for_all_rooms(status) for status in meeting_statuses(self.visible_meetings(meetings))]
 
-    def _build_block_for_all_rooms(self, parts: Sequence[ScheduledMeeting]) -> Block:
-        """Describe a meeting, given one part for each room that it has, lacks or has left."""
-        current = [part for part in parts if part.change is None]
-        if not current:
-            return self.build_meeting_block(parts[0])
-        blocks = [self.build_meeting_block(part, row_room=part.room) for part in current]
+    def _build_block_for_all_rooms(self, status: MeetingStatus) -> Block:
+        blocks = [self.build_meeting_block(part, row_room=part.room) for part in status.parts]
         # A problem in any of the rooms must stay visible.
         block = next((block for block in blocks if block.note), blocks[0])
-        rooms = [part.room.id for part in current if part.room]
-        block = block._replace(room_count=len(current), rooms=", ".join(rooms))
-        former_rooms = []
-        new_rooms = set[str]()
-        for part in parts:
-            if part.room and part.change and part.change.kind == MOVED:
-                former_rooms.append(part.room.id)
-                new_rooms.update(part.change.rooms)
-        if new_rooms and not block.note:
-            destination = ", ".join(room for room in rooms if room in new_rooms)
-            note = self.translate("placements.moved", to=destination, room=", ".join(former_rooms))
-            block = block._replace(note=note)
-            if new_rooms.issuperset(rooms):  # the note already names them all
+        place = place_in_words(status.rooms)
+        if status.change is not None:
+            note = self._change_in_words(status)
+            return block._replace(note=note, details=[place, *block.details] if place else block.details)
+        block = block._replace(room_count=len(status.parts), rooms=place)
+        if not place:
+            return block
+        if self.audience.is_public and not self._is_own(status.meeting):
+            block = block._replace(url=self._week_url(ROOM, status.rooms[0].id, status.meeting.day))
+        if status.new_rooms:
+            new_place, former_place = place_in_words(status.new_rooms), place_in_words(status.former_rooms)
+            move = self.translate("placements.moved", to=new_place, room=former_place)
+            block = block._replace(note=f"{move}. {block.note}" if block.note else move)
+            if len(status.new_rooms) == len(status.rooms):  # the note already names them all
                 return block
-        return block._replace(details=[block.rooms, *block.details]) if rooms else block
+        return block._replace(details=[place, *block.details])
 
     def build_meeting_block(
         self, meeting: ScheduledMeeting, row_room: Room | None = None, rivals: Sequence[str] = ()
@@ -280,7 +263,7 @@ class BlockBuilder:
         """Return the kind and the note of a meeting's block."""
         translate = self.translate
         if meeting.change is not None:
-            return "changed", self._change_in_words(meeting, meeting.change)
+            return "changed", self._change_in_words(MeetingStatus([meeting]))
         if meeting.room is None:
             return "problem", translate("schedule.no_room")
         if meeting.is_held:
@@ -293,20 +276,10 @@ class BlockBuilder:
         is_make_up = meeting.requirements.class_booking and (meeting.owner or meeting.requirements.replaced_meeting)
         return "single" if meeting.is_single_date else "weekly", translate("schedule.make_up") if is_make_up else ""
 
-    def _change_in_words(self, meeting: ScheduledMeeting, change: MeetingChange) -> str:
-        translate = self.translate
-        rooms = ", ".join(change.rooms)
-        if change.kind == MOVED:
-            if rooms:
-                return translate("schedule.moved", place=rooms)
-            return f"{SYMBOLS['problem']} {translate('schedule.no_room')}"
-        if change.to is None:
-            return translate("schedule.cancelled" if change.kind == CANCELLED else "schedule.rescheduled")
-        parts = [] if change.to.day == meeting.day else [date_in_words(change.to.day, translate)]
-        parts.append(time_range_in_words(change.to.start, change.to.end))
-        if rooms and meeting.room is not None and rooms != meeting.room.id:
-            parts.append(rooms)
-        return translate("schedule.moved_in_time", when=", ".join(parts))
+    def _change_in_words(self, status: MeetingStatus) -> str:
+        has_lost_room = status.change is not None and status.change.kind == MOVED and not status.change.rooms
+        note = change_in_words(status, self.translate)
+        return f"{SYMBOLS['problem']} {note}" if has_lost_room else note
 
     def _describe_destination(self, meeting: ScheduledMeeting) -> str:
         """Say in a few characters where a meeting went: its new room, time, or date and time."""
@@ -314,12 +287,18 @@ class BlockBuilder:
         if change is None or change.to is None:
             return ""
         if change.kind == MOVED:
-            return ", ".join(change.rooms)
+            return ", ".join(room.id for room in change.rooms)
         day, start, _ = change.to
         time = f"{start // 60}:{start % 60:02}"
         if day == meeting.day:
             return time
         return f"{self.translate.table('short_days')[DAYS[day.weekday()]]} {day.day}, {time}"
+
+    def _is_own(self, meeting: ScheduledMeeting) -> bool:
+        return self.audience.owns(meeting) or self.audience.owner in meeting.requirements.instructors
+
+    def _week_url(self, kind: str, name: str, day: date) -> str:
+        return url_with_query(self.audience.week_path, {kind: name, "fecha": str(day) if self.links_name_dates else ""})
 
     def _meeting_url(self, meeting: ScheduledMeeting) -> str:
         if self.audience.owner in meeting.requirements.instructors:
@@ -327,17 +306,19 @@ class BlockBuilder:
         if self.audience.is_public and meeting.owner:  # it belongs to no course that has a week of its own
             return request_url(meeting.request) if self.audience.owns(meeting) else ""
         if self.audience.is_public:
-            day = str(meeting.day) if self.links_name_dates else ""
-            return url_with_query(self.audience.week_path, {"programa": meeting.program, "fecha": day})
+            return self._week_url(PROGRAM, meeting.program, meeting.day)
         room, change = meeting.room.id if meeting.room else "", meeting.change
         if change is not None and change.to is not None:
-            return meeting_url(meeting.request, change.to.day, change.to.start, next(iter(change.rooms), ""))
+            new_room = change.rooms[0].id if change.rooms else ""
+            return meeting_url(change.request, change.to.day, change.to.start, new_room)
         if meeting.is_held or self.schedule.calendar is None:
             return url_with_query(f"/solicitudes/{meeting.request}", {"aula": room})
         return meeting_url(meeting.request, meeting.day, meeting.start, room)
 
     def _unnamed_request_block(self, meeting: ScheduledMeeting) -> Block:
         times = self._format_time_range(meeting.start, meeting.end)
+        if self.audience.is_visitor:
+            return Block("unavailable", meeting.start, meeting.end, times)
         return Block("held", meeting.start, meeting.end, times, self.translate("schedule.requested"))
 
     def _closure_block(self, part: ScheduledClosure, room: Room) -> Block:

@@ -76,6 +76,9 @@ ROOM_CLOSED: Final = "room_closed"
 BEGUN: Final = "begun"
 OWNER_REMOVED: Final = "owner_removed"
 
+OTHER_ROOM: Final = "approved with another room"
+"""The reason of the move that follows an approval with a room other than the requested one."""
+
 
 class Rejection(NamedTuple):
     """Why a pending request was rejected. `reason` is that of the coordinator (DECLINED) or closure (ROOM_CLOSED)."""

@@ -1,42 +1,26 @@
 """Query what happens on a date in a room or for a request: meetings, closures, and moved or cancelled meetings."""
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from datetime import date, timedelta
-from functools import cache, cached_property, lru_cache, partial
-from itertools import chain, pairwise
-from typing import Final, NamedTuple
+from datetime import date
+from functools import cache, cached_property, partial
+from itertools import chain
+from typing import NamedTuple
 
 from projections.rooms.domain.catalog import Catalog, Room, positions_in
-from projections.rooms.domain.dated_times import DatedTimes, times_on
+from projections.rooms.domain.dated_times import times_on
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.moment import Moment
-from projections.rooms.domain.periods import Times
+from projections.rooms.domain.periods import NEVER, Times
 from projections.rooms.domain.requested_dates import is_single_date
 from projections.rooms.domain.requirements import Requirements, display_name
 from projections.rooms.domain.shared_rooms import translate_room_mask
-from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
+from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.booking import Booking
+from projections.rooms.history.columns import DENIED
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.former_meetings import FormerMeetings, MeetingChange, times_without_rooms
 from projections.rooms.queries.overview import terms_on
 from projections.rooms.queries.placements import PlacementQuery, RoomClosure
-
-MOVED: Final = "moved"
-RESCHEDULED: Final = "rescheduled"
-CANCELLED: Final = "cancelled"
-
-NOTICE_WEEKS: Final = 2
-"""For this many weeks after a permanent change, a meeting is still listed at its former room and time."""
-
-
-class MeetingChange(NamedTuple):
-    """What became of a meeting: it was MOVED to `rooms` (none if it has no room), RESCHEDULED or CANCELLED.
-
-    `to` is None if it was cancelled, or if no single meeting of a new weekly pattern corresponds to it.
-    """
-
-    kind: str
-    to: Occurrence | None = None
-    rooms: tuple[str, ...] = ()
 
 
 class ScheduledMeeting(NamedTuple):
@@ -56,6 +40,7 @@ class ScheduledMeeting(NamedTuple):
     is_held: bool = False
     change: MeetingChange | None = None
     owner: str = ""
+    was_single_date: bool = False
 
     @property
     def name(self) -> str:
@@ -63,8 +48,8 @@ class ScheduledMeeting(NamedTuple):
 
     @property
     def is_single_date(self) -> bool:
-        """Whether it was booked for particular dates and not as a weekly series."""
-        return is_single_date(self.requirements)
+        """Whether it was booked for particular dates and not as a weekly series. A cancellation removes the dates."""
+        return self.was_single_date or is_single_date(self.requirements)
 
     @property
     def is_over_capacity(self) -> bool:
@@ -115,8 +100,8 @@ class DatedSchedule:
         self._today = today
         self._position_by_room_id = {room: position for position, room in enumerate(catalog.ids)}
         self._visible_terms = {name for name in history.terms if name not in hidden_terms}
-        self._schedule_of = cache(partial(_TermSchedule, history, hides_drafts))
-        self._terms_by_day: dict[date, list[_TermSchedule]] = {}
+        self._schedule_of = cache(partial(TermSchedule, history, today, hides_drafts=hides_drafts))
+        self._terms_by_day: dict[date, list[TermSchedule]] = {}
 
     def booking_of(self, meeting: ScheduledMeeting) -> Booking:
         return self._history.booking_by_number(meeting.request)
@@ -148,8 +133,8 @@ class DatedSchedule:
         meetings: list[ScheduledMeeting] = []
         for booking in map(self._history.booking_by_number, requests):
             if term := terms.get(booking.term.name):
-                if denials and booking.number in denials:
-                    planned_meetings = term.meetings_without_room(booking, denials[booking.number], day)
+                if booking.state == DENIED:
+                    planned_meetings = term.meetings_of_denial(booking, (denials or {}).get(booking.number, NEVER), day)
                 else:
                     planned_meetings = term.meetings_of(booking.at(term.seq), day)
                 meetings += (meeting for meeting in planned_meetings if term.was_open_at(day, meeting.start))
@@ -162,7 +147,7 @@ class DatedSchedule:
             meetings += (meeting for meeting in term.unplaced_meetings(day) if term.was_open_at(day, meeting.start))
         return sorted(meetings, key=_time_sort_key)
 
-    def _terms_on(self, day: date) -> list[_TermSchedule]:
+    def _terms_on(self, day: date) -> list[TermSchedule]:
         if day not in self._terms_by_day:
             names = [self.term] if self.covers(day) else []
             if self.calendar is not None:
@@ -173,11 +158,19 @@ class DatedSchedule:
         return self._terms_by_day[day]
 
 
-class _TermSchedule:
-    """The meetings and closures of one term: now or, if it is closed, at its end."""
+class TermSchedule:
+    """The meetings and closures of one term: now or, if it is closed, at its end.
 
-    def __init__(self, history: RequestHistory, hides_drafts: bool, name: str) -> None:
+    `account` names a reader who knows which rooms they have asked for.
+    """
+
+    def __init__(
+        self, history: RequestHistory, today: date, name: str, *, hides_drafts: bool, account: str = ""
+    ) -> None:
         self.name = name
+        self._today = today
+        self._account = account
+        self._former_meetings_of: dict[tuple[int, Times], FormerMeetings] = {}
         self._hides_drafts = hides_drafts
         self._history = history
         self._term = history.terms[name]
@@ -222,13 +215,20 @@ class _TermSchedule:
     def unplaced_meetings(self, day: date) -> Iterator[ScheduledMeeting]:
         for booking in self._history.revised_bookings(self.name, self.seq):
             if not booking.ended_seq:
-                yield from self.meetings_without_room(booking, booking.unplaced_times, day)
+                yield from self._meetings_without_room(booking, booking.unplaced_times, day)
 
     def meetings_of(self, booking: Booking, day: date) -> Iterator[ScheduledMeeting]:
+        """Yield a part for each room that a booking has, lacks or has left on a date. See `meeting_statuses`."""
         yield from (self._build_meeting(booking, day, *slot) for slot in booking.meetings_on(day))
-        if booking.revision_seqs and not booking.ended_seq:
-            yield from self.meetings_without_room(booking, booking.unplaced_times, day)
+        if (booking.revision_seqs or booking.ended_seq) and booking.confirmed_seq:
+            yield from self._meetings_without_room(booking, times_without_rooms(booking), day)
             yield from self._former_meetings(booking, day)
+
+    def meetings_of_denial(self, denial: Booking, times: Times, day: date) -> Iterator[ScheduledMeeting]:
+        """Like `meetings_of`, for a denied request that still takes place at `times`."""
+        yield from self._meetings_without_room(denial, times, day)
+        if denial.requirements.has_list_row:  # only a list announces a class before it has a room
+            yield from self._former_meetings(denial, day, times)
 
     def _build_meeting(self, booking: Booking, day: date, room: int | None, start: int, end: int) -> ScheduledMeeting:
         return ScheduledMeeting(
@@ -244,83 +244,35 @@ class _TermSchedule:
             owner=booking.owner,
         )
 
-    def meetings_without_room(self, booking: Booking, times: Times, day: date) -> Iterator[ScheduledMeeting]:
+    def _meetings_without_room(self, booking: Booking, times: Times, day: date) -> Iterator[ScheduledMeeting]:
         for start, end in times_on(times, booking.hours, self._calendar, day):
             yield self._build_meeting(booking, day, None, start, end)
 
-    def _former_meetings(self, booking: Booking, day: date) -> Iterator[ScheduledMeeting]:
-        """Yield the meetings that a request had on a date before it was corrected, each with what became of it."""
+    def _former_meetings(self, booking: Booking, day: date, denied_times: Times = NEVER) -> Iterator[ScheduledMeeting]:
+        """Yield the meetings that a request had on a date, each with what became of it."""
         if self._calendar is None:
             return
-        versions = [booking.at(seq) for seq in (booking.number, *booking.revision_seqs)]
-        hours = [version.hours for version in versions]
-        seen = set(booking.meetings_on(day))
-        for index in reversed(range(len(versions) - 1)):
-            period = versions[index].seq, versions[index + 1].seq
-            if self._hides_drafts and not self._history.was_published_during(self.name, *period):
-                continue
-            # Not `meetings_on`: the term's dates may have changed since that version.
-            slots = [
-                (position, start, end)
-                for position, times, _ in versions[index].placements
-                for start, end in times_on(times, hours[index], self._calendar, day)
-            ]
-            for slot in slots:
-                if slot not in seen and (
-                    is_single_date(versions[index].requirements) or self._needs_change_notice(booking, slot, day)
-                ):
-                    when = Occurrence(day, *slot[1:])
-                    former_rooms = {position for position, start, _ in slots if start == when.start}
-                    change = self._trace_meeting_change(booking, when, hours[index:], former_rooms)
-                    yield self._build_meeting(booking, day, *slot)._replace(change=change)
-            seen.update(slots)
+        key = booking.row, denied_times
+        if key not in self._former_meetings_of:
+            self._former_meetings_of[key] = FormerMeetings(
+                self._history,
+                booking,
+                self._calendar,
+                self._today,
+                hides_drafts=self._hides_drafts,
+                is_room_closed=self._is_room_closed,
+                denied_times=denied_times,
+                is_for_owner=bool(self._account) and booking.owner == self._account,
+            )
+        for slot, change, was_single_date in self._former_meetings_of[key].on(day):
+            yield self._build_meeting(booking, day, *slot)._replace(change=change, was_single_date=was_single_date)
 
-    def _needs_change_notice(self, booking: Booking, slot: tuple[int, int, int], day: date) -> bool:
-        """Return whether people may still look for a weekly meeting at its former room and time.
-
-        That is not so long after a permanent change, or if the section never met there.
-        """
-        assert self._calendar is not None
-        is_closed = any(self.closures_of(self.catalog.bits[slot[0]], day))
-        first_week = -self._calendar.week_of(day) if is_closed else -NOTICE_WEEKS
-        weeks = range(first_week, self._calendar.week_count - self._calendar.week_of(day) + 1)
-        return any(slot in booking.meetings_on(day + timedelta(weeks=week)) for week in weeks)
-
-    def _trace_meeting_change(
-        self, booking: Booking, when: Occurrence, hours: Sequence[Hours], former_rooms: set[int]
-    ) -> MeetingChange:
-        """Follow a meeting through the successive `hours` of its request to its current time and rooms."""
-        current = when
-        # A request for the whole week has no meetings that could be rescheduled.
-        for before, after in pairwise(hours) if hours[0] else ():
-            old = _occurrences(before, self._calendar)
-            new = _occurrences(after, self._calendar)
-            if current in new:
-                continue
-            lost = sorted(old - new)
-            gained = sorted(new - old)
-            same_day = [occurrence for occurrence in gained if occurrence.day == current.day]
-            if len(lost) == len(gained) and len(same_day) != 1:
-                current = gained[lost.index(current)]
-            elif same_day:
-                current = same_day[0]
-            else:
-                return MeetingChange(RESCHEDULED if gained else CANCELLED)
-        slots = booking.meetings_on(current.day)
-        positions = [position for position, start, end in slots if start < current.end and current.start < end]
-        if current != when:
-            return MeetingChange(RESCHEDULED, current, self.catalog.names(tuple(positions)))
-        new_positions = tuple(position for position in positions if position not in former_rooms)
-        return MeetingChange(MOVED, current, self.catalog.names(new_positions))
+    def _is_room_closed(self, position: int, day: date) -> bool:
+        return any(self.closures_of(self.catalog.bits[position], day))
 
 
 def _requested_times_on(calendar: TermCalendar | None, hours: Hours, day: date) -> tuple[tuple[int, int], ...]:
     return times_on(Times.of(hours), hours, calendar, day)
-
-
-@lru_cache(maxsize=1_024)
-def _occurrences(hours: Hours, calendar: TermCalendar | None) -> frozenset[Occurrence]:
-    return frozenset(DatedTimes(Times.of(hours), hours, calendar).occurrences())
 
 
 def _time_sort_key(meeting: ScheduledMeeting) -> tuple[int, int, int]:

@@ -20,8 +20,9 @@ from ops.lab.tour.welcome import DASHBOARD_URL
 from ops.services.server_requests import build_hold_request
 from projections.rooms.commands import ACCEPTED, DENIED, RELEASED, Proposal, Reserve
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.dated_schedule import CANCELLED, MOVED, DatedSchedule
+from projections.rooms.queries.dated_schedule import DatedSchedule
 from projections.rooms.queries.explanations import build_explanation
+from projections.rooms.queries.former_meetings import CANCELLED, MOVED
 from projections.rooms.queries.shortfalls import RemedyKind, shortfall_of
 from tests.unit.rooms.driver import Driver
 

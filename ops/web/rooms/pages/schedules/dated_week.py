@@ -4,7 +4,6 @@ from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from datetime import date, timedelta
 from functools import partial
-from itertools import chain
 from typing import Final, NamedTuple
 
 from starlette.exceptions import HTTPException
@@ -220,12 +219,11 @@ def _build_room_columns(
     context: ScheduleContext, room: Room, room_days: Mapping[date, RoomDay]
 ) -> tuple[range, list[DayColumn]]:
     """Return the displayed hours and days of a room's week."""
-    meetings = {day: context.builder.drawn_meetings(room_day) for day, room_day in room_days.items()}
-    times = [(meeting.start, meeting.end) for meeting in chain(*meetings.values())]
+    times = [(meeting.start, meeting.end) for room_day in room_days.values() for meeting in room_day.meetings]
     hours = displayed_hour_range(context.extent.start, context.extent.end, times)
     columns = []
     for day, room_day in room_days.items():
-        if meetings[day] or _is_always_shown(context, day):
+        if room_day.meetings or _is_always_shown(context, day):
             builder = context.builder_on(day, room.id)
             blocks = builder.build_room_day_blocks(room, day, room_day, hours) if builder.find_room(room.id) else []
             columns.append(_build_day_column(builder, day, blocks))

@@ -104,7 +104,7 @@ def render_day_page(
     pages = _paginate(rooms)
     number = min(parse_page_number(params.get("pagina", "")), len(pages))
     room_days = {room: schedule.room_day(room, day) for room in pages[number - 1]}
-    times = [(each.start, each.end) for room_day in room_days.values() for each in builder.drawn_meetings(room_day)]
+    times = [(each.start, each.end) for room_day in room_days.values() for each in room_day.meetings]
     hours = displayed_hour_range(
         context.extent.start, context.extent.end, [*times, *filter(None, [search.free_interval])]
     )

@@ -1,0 +1,25 @@
+"""Put into words what a reader must not miss about a meeting."""
+
+from ops.text.dates import date_in_words
+from ops.text.meeting_times import time_range_in_words
+from ops.text.places import place_in_words
+from ops.text.translations import Translations
+from projections.rooms.queries.former_meetings import CANCELLED, MOVED
+from projections.rooms.queries.meeting_status import MeetingStatus
+
+
+def change_in_words(status: MeetingStatus, translate: Translations) -> str:
+    """Say what became of a meeting that is no longer at this time or in these rooms, or return ""."""
+    change = status.change
+    if change is None:
+        return ""
+    if change.to is None:
+        return translate("schedule.cancelled" if change.kind == CANCELLED else "schedule.rescheduled")
+    place = place_in_words(change.rooms)
+    if change.kind == MOVED:
+        return translate("schedule.moved", place=place) if place else translate("schedule.no_room")
+    parts = [] if change.to.day == status.meeting.day else [date_in_words(change.to.day, translate, weekday=True)]
+    parts.append(time_range_in_words(change.to.start, change.to.end))
+    if place and list(change.rooms) != status.rooms:
+        parts.append(place)
+    return translate("schedule.moved_in_time", when=", ".join(parts))

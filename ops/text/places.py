@@ -1,0 +1,45 @@
+"""Name the place of a meeting: its rooms and their buildings."""
+
+import re
+from collections.abc import Callable, Iterable, Sequence
+from functools import lru_cache
+from typing import Final, NamedTuple
+
+from es.name_validation import fold_for_search
+from ops.text.room_ranges import abbreviate_room_ids
+from projections.rooms.domain.catalog import Room
+
+NO_BUILDING: Final = "Campus"
+"""The building assigned to all rooms if their list names no buildings."""
+
+_LETTERS_OR_DIGITS: Final = re.compile(r"[^\W\d_]+|\d+")
+
+
+class Place(NamedTuple):
+    """The part of a `Room` that tells people where to go."""
+
+    id: str
+    building: str = NO_BUILDING
+
+
+def place_in_words(rooms: Iterable[Room | Place], join: Callable[[Sequence[str]], str | None] = ", ".join) -> str:
+    """Name rooms, each with its building unless its name has it: `B01-C01` or `203, 204 (Ciencias); 310 (Library)`."""
+    ids_by_suffix: dict[str, list[str]] = {}
+    for room in rooms:
+        suffix = "" if _is_building_implied(room.id, room.building) else f" ({room.building})"
+        ids_by_suffix.setdefault(suffix, []).append(room.id)
+    return "; ".join(f"{join(ids)}{suffix}" for suffix, ids in ids_by_suffix.items())
+
+
+def abbreviated_place(rooms: Iterable[Room]) -> str:
+    """Like `place_in_words`, with ranges for consecutively numbered rooms."""
+    return place_in_words(rooms, abbreviate_room_ids)
+
+
+@lru_cache(maxsize=4_096)
+def _is_building_implied(room_id: str, building: str) -> bool:
+    if building == NO_BUILDING:
+        return True
+    # Whole words and numbers are compared, because "Hall 2" is not in building A, nor "210" in building 1.
+    room_words, building_words = (_LETTERS_OR_DIGITS.findall(fold_for_search(text)) for text in (room_id, building))
+    return f" {' '.join(building_words)} " in f" {' '.join(room_words)} "

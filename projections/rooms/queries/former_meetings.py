@@ -1,0 +1,340 @@
+"""Find the times and rooms at which readers have seen a booking's meetings, and what became of those meetings.
+
+A meeting that a reader has seen is either still there, or is reported there as moved or cancelled. Only the report of
+a permanent change expires, so that a class does not appear twice for the rest of its term.
+"""
+
+from collections.abc import Callable, Iterator, Sequence
+from datetime import date, timedelta
+from functools import cached_property, lru_cache
+from itertools import pairwise
+from typing import Final, NamedTuple
+
+from projections.rooms.domain.catalog import Room
+from projections.rooms.domain.dated_times import DatedTimes, times_on
+from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.periods import NEVER, Times, union
+from projections.rooms.domain.requested_dates import is_single_date
+from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
+from projections.rooms.domain.term_rules import OTHER_ROOM
+from projections.rooms.history.booking import Booking
+from projections.rooms.history.columns import DENIED
+from projections.rooms.history.store import RequestHistory
+
+MOVED: Final = "moved"
+RESCHEDULED: Final = "rescheduled"
+CANCELLED: Final = "cancelled"
+
+NOTICE_WEEKS: Final = 2
+"""A permanent change is reported on all its dates for this many weeks, and afterwards only in its first weeks."""
+
+
+class MeetingChange(NamedTuple):
+    """What became of a meeting: it was MOVED to `rooms` (none if it has no room), RESCHEDULED or CANCELLED.
+
+    to                its present time; None if it was cancelled, or if no single new meeting corresponds to it
+    request           the number of the booking that has it now, or 0
+    is_expected_room  false for a room that a meeting only had between two moves
+    """
+
+    kind: str
+    to: Occurrence | None = None
+    rooms: tuple[Room, ...] = ()
+    request: int = 0
+    is_expected_room: bool = True
+
+
+class MeetingSlot(NamedTuple):
+    """A room's position, or None for a meeting without a room, and a time of day in minutes."""
+
+    room: int | None
+    start: int
+    end: int
+
+
+class FormerMeeting(NamedTuple):
+    slot: MeetingSlot
+    change: MeetingChange
+    was_single_date: bool
+
+
+class _BookingVersion(NamedTuple):
+    """A booking's meetings from event `seq` on. The room None has the meetings without a room."""
+
+    hours: Hours
+    times_by_room: tuple[tuple[int | None, Times], ...]
+    is_single_date: bool
+    seq: int
+    was_published: bool = True
+
+    def slots_on(self, calendar: TermCalendar, day: date) -> list[MeetingSlot]:
+        return [
+            MeetingSlot(room, start, end)
+            for room, times in self.times_by_room
+            for start, end in times_on(times, self.hours, calendar, day)
+        ]
+
+    def meetings(self, calendar: TermCalendar) -> frozenset[Occurrence]:
+        return _occurrences(union(times for _, times in self.times_by_room), self.hours, calendar)
+
+
+class FormerMeetings:
+    """The former meetings of a confirmed booking, or of a list's class without a room, in a term with dates.
+
+    hides_drafts     omit what the booking only had while its term was a draft
+    is_room_closed   whether the room at a position is closed on a date
+    denied_times     the meetings that a denied class still has
+    is_for_owner     the reader asked for the booking, and so has also seen the room that was only requested
+    """
+
+    def __init__(
+        self,
+        history: RequestHistory,
+        booking: Booking,
+        calendar: TermCalendar,
+        today: date,
+        *,
+        hides_drafts: bool,
+        is_room_closed: Callable[[int, date], bool],
+        denied_times: Times = NEVER,
+        is_for_owner: bool = False,
+    ) -> None:
+        self._history = history
+        self._booking = booking
+        self._calendar = calendar
+        self._today = today
+        self._is_room_closed = is_room_closed
+        if booking.state == DENIED:
+            self._versions = _versions_of_denial(history, booking, denied_times, hides_drafts)
+        else:
+            self._versions = _versions_of_booking(history, booking, hides_drafts, is_for_owner)
+
+    def on(self, day: date) -> Iterator[FormerMeeting]:
+        """Yield the meetings that are no longer at their time and room on a date, the most recently seen first."""
+        if len(self._versions) < 2:
+            return
+        current_slots = self._versions[-1].slots_on(self._calendar, day)
+        current_times = {slot[1:] for slot in current_slots}
+        newer_slots = set(current_slots)
+        found = []
+        for index in reversed(range(len(self._versions) - 1)):
+            slots = self._versions[index].slots_on(self._calendar, day)
+            # A meeting that has left its time is reported only in the rooms that it had last.
+            abandoned_times = {slot[1:] for slot in newer_slots} - current_times
+            for slot in slots:
+                if slot in newer_slots or slot[1:] in abandoned_times or not self._needs_notice(index, slot, day):
+                    continue
+                if change := self._find_change(index, slot, day):
+                    found.append((index, FormerMeeting(slot, change, self._versions[index].is_single_date)))
+            newer_slots.update(slots)
+        yield from self._mark_expected_rooms(found)
+
+    def _needs_notice(self, index: int, slot: MeetingSlot, day: date) -> bool:
+        """Return whether people may still look for a meeting in a slot that the version after `index` dropped."""
+        old, new = self._versions[index : index + 2]
+        calendar = self._calendar
+
+        def meets(version: _BookingVersion, weeks_later: int) -> bool:
+            return slot in version.slots_on(calendar, day + timedelta(weeks=weeks_later))
+
+        if old.is_single_date:
+            return True
+        earlier_weeks = range(1 - calendar.week_of(day), 0)
+        if old.was_published:
+            is_recent = self._today - self._history.moment(new.seq).day <= timedelta(weeks=NOTICE_WEEKS)
+            weeks_before_notice = (week for week in earlier_weeks if week <= -NOTICE_WEEKS)
+            if is_recent or not any(meets(old, week) and not meets(new, week) for week in weeks_before_notice):
+                return True
+        # The class has just met in this slot, or will return to it. A closed room keeps saying where its classes are.
+        is_closed = slot.room is not None and self._is_room_closed(slot.room, day)
+        first_week = earlier_weeks.start if is_closed else -NOTICE_WEEKS
+        return any(meets(new, week) for week in range(first_week, calendar.week_count - calendar.week_of(day) + 1))
+
+    def _find_change(self, index: int, slot: MeetingSlot, day: date) -> MeetingChange | None:
+        """Return what became of a meeting of the version at `index`, or None if that is no news to a reader."""
+        version = self._versions[index]
+        when = Occurrence(day, slot.start, slot.end)
+        # A booking for the whole week has no meetings that could be rescheduled or cancelled.
+        if not version.hours and self._booking.ended_seq:
+            return None
+        kind, now = self._follow_meeting(index, when) if version.hours else (MOVED, when)
+        if now is None:
+            return MeetingChange(kind)
+        request, positions = self._rooms_of_meeting(index, now)
+        if now == when:
+            if slot.room is None or (slot.room in positions and request != self._booking.number):
+                return None
+            former_positions = {other.room for other in version.slots_on(self._calendar, day) if other[1:] == slot[1:]}
+            positions = [position for position in positions if position not in former_positions] or positions
+        rooms = tuple(self._booking.term.catalog.rooms[position] for position in positions)
+        return MeetingChange(MOVED if now == when else RESCHEDULED, now, rooms, request)
+
+    def _follow_meeting(self, index: int, when: Occurrence) -> tuple[str, Occurrence | None]:
+        """Follow a meeting through the later versions and the successors. Return its kind of change and its time."""
+        steps = [version.meetings(self._calendar) for version in self._versions[index:]]
+        if self._booking.ended_seq:  # its successors took over when it ended
+            steps[-1] = steps[-1].union(*self._successor_meetings(index).values())
+        last_time = when
+        kind = MOVED
+        is_lost = False
+        for old, new in pairwise(steps):
+            if last_time in new:
+                is_lost = False
+                continue
+            lost = sorted(old - new)
+            gained = sorted(new - old)
+            same_day = [meeting for meeting in gained if meeting.day == last_time.day]
+            if not is_lost and len(lost) == len(gained) and len(same_day) != 1 and last_time in lost:
+                last_time = gained[lost.index(last_time)]
+            elif same_day:  # a cancelled meeting is restored at the hours that its class has by then
+                last_time = same_day[0]
+                is_lost = False
+            elif not is_lost:
+                kind = RESCHEDULED if gained else CANCELLED
+                is_lost = True
+        # An import may divide a class, and give some meetings of a booking that goes on to a new one.
+        if is_lost and not any(last_time in meetings for meetings in self._successor_meetings(index).values()):
+            return kind, None
+        return kind, last_time
+
+    def _rooms_of_meeting(self, index: int, meeting: Occurrence) -> tuple[int, list[int]]:
+        """Return the number of the booking that has a meeting now, and the positions of the meeting's rooms."""
+        number = self._booking.number
+        version = self._versions[-1]
+        if version.hours and meeting not in version.meetings(self._calendar):
+            for successor, meetings in self._successor_meetings(index).items():
+                if meeting in meetings:
+                    number = successor.number
+                    version = _build_version(successor)
+        slots = version.slots_on(self._calendar, meeting.day)
+        overlapping = [room for room, start, end in slots if start < meeting.end and meeting.start < end]
+        return number, [room for room in overlapping if room is not None]
+
+    def _successor_meetings(self, index: int) -> dict[Booking, frozenset[Occurrence]]:
+        """Return the meetings of the bookings that may have taken over from the version at `index`, oldest first."""
+        booking = self._booking
+        last_seen_seq = self._versions[index + 1].seq
+        end_seq = max(last_seen_seq, booking.ended_seq)
+        successors = {}
+        for other in self._related_bookings:
+            # A namesake that already had its meetings is a parallel class, whose lecturer may be someone else.
+            is_parallel = other.number < end_seq and not other.at(end_seq).ended_seq
+            if not is_parallel or _is_replacement(booking, other) or _is_replacement(other, booking):
+                successors[other] = _build_version(other).meetings(self._calendar)
+        return successors
+
+    @cached_property
+    def _related_bookings(self) -> list[Booking]:
+        """The other bookings of its class that readers see: those with its name, or else those that replace it."""
+        history, booking = self._history, self._booking
+        if booking.owner:  # a requester can give a booking any name
+            return []
+        names = set(booking.names)
+        was_single_date = self._versions[0].is_single_date
+        related = []
+        for other in history.candidates_by_name(booking.term.name, names):
+            if other.row == booking.row or other.owner or names.isdisjoint(other.names):
+                continue
+            # An exam has the name of its class, and so may a class of another faculty.
+            is_same_kind = is_single_date(other.at(0).requirements) == was_single_date
+            is_namesake = is_same_kind and other.faculty_id == booking.faculty_id
+            if is_namesake or _is_replacement(booking, other) or _is_replacement(other, booking):
+                related.append(other)
+        if not related and booking.ended_seq:
+            related = [*booking.replaced_bookings, *history.successors_of([booking])]
+        return [other.at(booking.seq) for other in related if _is_shown(other, booking)]
+
+    def _mark_expected_rooms(self, found: Sequence[tuple[int, FormerMeeting]]) -> Iterator[FormerMeeting]:
+        """After several moves, readers expect a meeting in its class's usual room, or else where it was last."""
+        usual_rooms = {room for room, _ in self._versions[-1].times_by_room}
+
+        def rank(index: int, meeting: FormerMeeting) -> tuple[bool, int]:
+            slots = [other.slot for other_index, other in found if other_index == index]
+            return any(slot.room in usual_rooms for slot in slots if slot[1:] == meeting.slot[1:]), index
+
+        for index, meeting in found:
+            best = max(rank(*pair) for pair in found if pair[1].slot[1:] == meeting.slot[1:])
+            yield meeting._replace(change=meeting.change._replace(is_expected_room=rank(index, meeting) == best))
+
+
+def times_without_rooms(booking: Booking) -> Times:
+    """Return the meetings of a confirmed booking that take place, or took place, without a room."""
+    unplaced = booking.unplaced_times
+    return unplaced - booking.to_state().released if unplaced and booking.ended_seq else unplaced
+
+
+def _build_version(booking: Booking) -> _BookingVersion:
+    times_by_room: list[tuple[int | None, Times]] = []
+    if booking.state == DENIED:
+        times_by_room.append((None, Times.of(booking.hours)))
+    else:
+        placements = booking.past_placements if booking.ended_seq else booking.placements
+        times_by_room += [(placement.room, placement.times) for placement in placements]
+        if unplaced := times_without_rooms(booking):
+            times_by_room.append((None, unplaced))
+    return _BookingVersion(booking.hours, tuple(times_by_room), is_single_date(booking.requirements), booking.seq)
+
+
+def _versions_of_booking(
+    history: RequestHistory, booking: Booking, hides_drafts: bool, is_for_owner: bool
+) -> list[_BookingVersion]:
+    """Return the versions that differ in their meetings, oldest first. The last one is the present."""
+    term = booking.term.name
+    seqs = {step.seq for step in booking.timeline()}
+    seqs.update(history.rule_change_seqs(term))  # one of them may have published the term
+    first_seq = booking.answered_seq if is_for_owner else _approval_seq(booking)
+    versions: list[_BookingVersion] = []
+    last_values = None
+    for seq in sorted(seq for seq in {*seqs, booking.seq} if first_seq <= seq <= booking.seq):
+        is_published = history.is_published(term, seq)
+        if hides_drafts and not is_published and seq < booking.seq:
+            continue
+        version = booking.at(seq)
+        # Most corrections only change the enrollment.
+        values = version.hours, version.placements, version.ended_seq and version.past_placements
+        if values != last_values:
+            versions.append(_build_version(version)._replace(was_published=is_published))
+        elif is_published and not versions[-1].was_published:
+            versions[-1] = versions[-1]._replace(was_published=True)
+        last_values = values
+    return versions
+
+
+def _approval_seq(booking: Booking) -> int:
+    """Return the event that completed a booking's confirmation. An approval with another room ends with a move."""
+    corrections = booking.correction_seqs
+    if booking.owner and corrections and booking.step_at(corrections[0]).reason == OTHER_ROOM:
+        return corrections[0]
+    return booking.answered_seq
+
+
+def _versions_of_denial(
+    history: RequestHistory, denial: Booking, remaining_times: Times, hides_drafts: bool
+) -> list[_BookingVersion]:
+    """Return a denied class as it was listed and, if it has lost meetings since, as it is now."""
+    listed = _build_version(denial)
+    if remaining_times == Times.of(denial.hours):
+        return [listed]
+    namesakes = history.candidates_by_name(denial.term.name, denial.names)
+    later_seqs = [other.number for other in namesakes if other.number > denial.number and other.name == denial.name]
+    end_seq = denial.dismissed_seq or min(later_seqs, default=denial.number)
+    was_published = history.was_published_during(denial.term.name, denial.number, end_seq)
+    current = listed._replace(times_by_room=((None, remaining_times),), seq=end_seq)
+    return [listed._replace(was_published=was_published), current] if was_published or not hides_drafts else [current]
+
+
+def _is_replacement(booking: Booking, other: Booking) -> bool:
+    return any(replaced.row == booking.row for replaced in other.replaced_bookings)
+
+
+def _is_shown(other: Booking, booking: Booking) -> bool:
+    """Return whether readers see the meetings of `other`. An earlier denial has given its meetings to `booking`."""
+    if other.state != DENIED:
+        return bool(other.confirmed_seq)
+    is_current = other.number > booking.number or (booking.is_undone and _is_replacement(other, booking))
+    return is_current and other.requirements.has_list_row and not other.dismissed_seq
+
+
+@lru_cache(maxsize=1_024)
+def _occurrences(times: Times, hours: Hours, calendar: TermCalendar) -> frozenset[Occurrence]:
+    return frozenset(DatedTimes(times, hours, calendar).occurrences())
