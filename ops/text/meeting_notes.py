@@ -4,7 +4,7 @@ from ops.text.dates import date_in_words
 from ops.text.meeting_times import time_range_in_words
 from ops.text.places import place_in_words
 from ops.text.translations import Translations
-from projections.rooms.queries.former_meetings import CANCELLED, MOVED
+from projections.rooms.queries.former_meetings import MOVED
 from projections.rooms.queries.meeting_status import MeetingStatus
 
 
@@ -14,7 +14,7 @@ def change_in_words(status: MeetingStatus, translate: Translations) -> str:
     if change is None:
         return ""
     if change.to is None:
-        return translate("schedule.cancelled" if change.kind == CANCELLED else "schedule.rescheduled")
+        return translate(f"schedule.{change.kind}")
     place = place_in_words(change.rooms)
     if change.kind == MOVED:
         return translate("schedule.moved", place=place) if place else translate("schedule.no_room")

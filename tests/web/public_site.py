@@ -131,6 +131,6 @@ def campus_with(secret, seats):
     request(
         "held", f"{secret} held", title=f"{secret} held", hours=parse_meeting_times(["MO 10:00-11:00"]), accept=False
     )
-    late = parse_meeting_times([f"SU {15 + seats}:00-{16 + seats}:00"])  # outside the usual days and hours
+    late = parse_meeting_times(["SU 21:00-22:00"])  # outside the usual days and hours
     request("late", f"{secret} late", title=f"{secret} late", hours=late, accept=False)
     return campus

@@ -83,7 +83,7 @@ def open_term(site: Site | Api) -> None:
     """Open TERM to everyone. Its rooms are A-1 to A-60, Study, which needs no approval, and Senate, which is barred."""
     rooms = [
         "room,building,seats",
-        *(f"A-{number},Aula,40" for number in range(1, 61)),
+        *(f"A-{number},A,40" for number in range(1, 61)),
         "Study,Library,8",
         "Senate,Hall,90",
     ]
@@ -93,7 +93,7 @@ def open_term(site: Site | Api) -> None:
     site.run("term", "dates", TERM, "2026-08-03", "2026-11-28")
     site.run(
         "term", "rules", TERM, "--open-to", "everyone", "--hours", "Mo-Fr 8-20, Sa 9-12", "--lock-past",
-        "--request-rooms", "Aula,Library", "--without-approval", "Study", "--pending-max", 3,
+        "--request-rooms", "A,Library", "--without-approval", "Study", "--pending-max", 3,
     )  # fmt: skip
 
 

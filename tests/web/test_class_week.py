@@ -1,5 +1,6 @@
 """Students find a class's exams and make-up classes, and the registrar sees whom publishing or a break affects."""
 
+import re
 from urllib.parse import urlencode
 
 import pytest
@@ -73,7 +74,7 @@ def test_exam_of_the_course_is_one_card_with_all_its_rooms(site, check_look):
     page = public_page(site, "/semana", grupo="GEO 210 A", fecha="2026-11-26")
     assert page.texts(".entry b") == ["GEO 210 A", "GEO 210 A", "◆ Final exam"]
     assert calendar_rooms(page, "2026-11-26")
-    closed, *kept = page.texts(".entry.is-single .entry-details span")[0].split(", ")
+    closed, *kept = re.split("[,;] ", page.texts(".entry.is-single .entry-details span")[0])
     assert len(kept) >= 6
 
     site.run("room", "close", closed, "--on", "2026-11-26", "--move", "--reason", "leak")
@@ -81,7 +82,7 @@ def test_exam_of_the_course_is_one_card_with_all_its_rooms(site, check_look):
     assert page.texts(".entry b") == ["GEO 210 B", "◆ Final exam", "◆ Quiz"]
     card = page.find(".entry", "Final exam")
     assert card.text("em").endswith(f"en lugar de {closed}")
-    assert set(kept) < set(card.texts(".entry-details span")[0].split(", "))
+    assert set(kept) < set(re.split("[,;] ", card.texts(".entry-details span")[0]))
     check_look(page, "class-week")
 
 

@@ -104,7 +104,7 @@ def test_a_meeting_in_another_room_or_at_another_time_is_marked(site, course, le
 
 
 @pytest.mark.parametrize("is_undone", [True, False], ids=["undo", "one meeting returns"])
-def test_the_usual_room_is_not_marked_after_an_undone_swap(site, course, lecturer, is_undone):
+def test_the_return_to_the_usual_room_is_marked(site, course, lecturer, is_undone):
     other_room = f"A-{next(_numbers)}"
     import_row(site, f'Botany {other_room},"Mo 8-9, We 8-9",{other_room},bo@example.edu')
     site.run("room", "swap", course.room, other_room, "--reason", "Closer")
@@ -115,7 +115,7 @@ def test_the_usual_room_is_not_marked_after_an_undone_swap(site, course, lecture
     else:
         site.run("room", "swap", course.room, other_room, "--on", "2026-08-31", "--reason", "Once")
     lecturer.goto("/")
-    assert lecturer.text("#next").endswith(course.room if is_undone else f"{course.room} instead of {other_room}")
+    assert lecturer.text("#next").endswith(f"{course.room} instead of {other_room}")
     assert lecturer.text("#day-2026-08-26").endswith(f"{other_room} instead of {course.room}")
 
 

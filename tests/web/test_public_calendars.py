@@ -66,9 +66,11 @@ def test_sequence_rises_only_for_the_meetings_whose_time_or_room_changed(campus)
     campus.undo()
     assert sequences(campus) == [0, 0, 0, 1, 3, 1]
     campus.amend(ALGEBRA, on("2027-04-05"), cancels=True)
-    assert sequences(campus) == [0, 0, 0, 1, 3]
+    notice = campus.events(ALGEBRA)[-1]
+    assert (notice["SEQUENCE"], notice["STATUS"]) == (2, "CANCELLED")
+    assert (notice["UID"], notice["SUMMARY"]) == (uids[-1], f"Cancelada / Cancelled: {ALGEBRA}")
     campus.undo()
-    assert sequences(campus) == [0, 0, 0, 1, 3, 2]
+    assert sequences(campus) == [0, 0, 0, 1, 3, 3]
     assert [event["UID"] for event in campus.events(ALGEBRA)] == uids
 
 
@@ -79,7 +81,7 @@ def test_sequence_rises_when_a_meeting_loses_its_room_or_the_room_is_renamed(cam
     campus.do(OpenTerm("rename", TERM, rooms, OPERATOR, renamed=(("A2", "B2"),)))
     assert [(event["LOCATION"], event["SEQUENCE"]) for event in campus.events(ALGEBRA)[3:]] == [
         ("Sin aula / No room", 1),
-        ("B2", 2),
+        ("B2 (A)", 2),
         ("A1", 0),
     ]
 
@@ -144,7 +146,7 @@ def test_only_a_client_with_the_current_tag_gets_a_304(campus):
 def test_subscription_keeps_a_closed_term_for_a_year_and_continues_in_the_next(campus, monkeypatch):
     campus.add("Soil A", "WE 14:00-16:00", seats=90)
     campus.correct(dismisses=((1, "Soil A"),))
-    assert campus.events("Soil A") == []
+    assert {event["STATUS"] for event in campus.events("Soil A")} == {"CANCELLED"}
     past_events = campus.events(ALGEBRA)[:3]
     campus.set_log_time("2027-03-10 12:00")
     campus.do(CloseTerm(TERM, OPERATOR, drops_meetings=True))

@@ -73,10 +73,10 @@ def test_classes_are_listed_with_their_next_meetings(page):
     assert page.texts("#classes p a") == ["CDAE 1000 A", "CDAE 1010 A", "CDAE 2990 A", "CDAE 2990 B"]
     assert page.find("#classes li", "Trade").texts("p + div p") == [
         "Today, 15:00–16:00 · Cancelled",
-        "Thursday, October 15, 15:00–16:00 · A-1",
-        "Tuesday, October 20, 15:00–16:00 · A-1",
+        "Thursday, October 15, 15:00–16:00 · A-1 (Main)",
+        "Tuesday, October 20, 15:00–16:00 · A-1 (Main)",
     ]
-    assert page.find("#classes li", "2990 A").texts("p + div p")[0] == "Today, 11:40–12:55 · A-2 (moved)"
+    assert page.find("#classes li", "2990 A").texts("p + div p")[0] == "Today, 11:40–12:55 · A-2 (Main), moved"
     assert search(page, "food sys") == search(page, "cdae2990")
     page.click(page.find_all("#classes p a")[0])
     assert page.text("h1").startswith("CDAE 2990 A")
@@ -93,7 +93,7 @@ def test_cancelled_meetings_on_later_days_are_listed(site, browse):
         "Tomorrow, 18:00–19:00 · Cancelled",
         "Friday, October 16, 18:00–19:00 · Cancelled",
         "Wednesday, October 21, 18:00–19:00 · Cancelled",
-        "Wednesday, October 28, 18:00–19:00 · Hall",
+        "Wednesday, October 28, 18:00–19:00 · Hall (Main)",
     ]
     search(page, "concer")
     page.click(page.find("#classes p a"))
@@ -123,7 +123,7 @@ def test_only_staff_and_owners_find_what_is_not_public(site, browse):
     assert sorted(staff.texts("#classes p a")) == ["Secret draft", "Secret party", "Secret viva"]
     assert search(staff, "noeth")[0].startswith("CDAE 2990 A")
     assert search(linked_requester(site, "eva@example.edu"), "secret") == [
-        "Secret viva Wednesday, October 21, 14:00–15:00 · A-2 (not confirmed)"
+        "Secret viva Wednesday, October 21, 14:00–15:00 · A-2 (Main), not confirmed"
     ]
     for page in (linked_requester(site, "ana@example.edu"), browse("/horario", language="en", signed_in=False)):
         for text in ("secret", "noeth", "eva@", "requests", "viva"):
@@ -141,7 +141,7 @@ def test_student_on_a_phone_sees_the_room_after_one_search_without_scrolling(vis
     assert page.locator("#site-search").evaluate(is_on_screen)
     page.fill("#site-search", "cdae 2990")
     page.keyboard.press("Enter")
-    assert page.get_by_text("A-2 (moved)").evaluate(is_on_screen)
+    assert page.get_by_text("A-2 (Main), moved").evaluate(is_on_screen)
 
 
 def test_public_week_offers_the_calendar_of_its_section(site, browse):
@@ -152,7 +152,7 @@ def test_public_week_offers_the_calendar_of_its_section(site, browse):
     events = Calendar.from_ical(file.content).walk("VEVENT")
     meetings = sorted((f"{event.start:%m-%d}", event["LOCATION"]) for event in events)
     days = ("10-15", "10-20", "10-22", "10-27", "10-29", "11-03", "11-05", "11-10", "11-12")
-    assert meetings == [("10-13", "A-2"), *((day, "A-1") for day in days)]
+    assert meetings == [("10-13", "A-2 (Main)"), *((day, "A-1 (Main)") for day in days)]
     assert len({event["UID"] for event in events}) == len(events)
     transaction_ids = {row["transaction_id"] for row in site.rows("allocations", "--term", TERM)}
     assert not any(text in file.text for text in ("Noether", *transaction_ids))

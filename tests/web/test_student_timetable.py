@@ -116,8 +116,8 @@ def test_section_that_is_gone_is_named_and_hides_no_other(campus):
     campus.do(Release("Botany A", 1, OPERATOR, "cancelled", **FROM_TODAY))
     week = campus.week("<b>Gone</b>", "Botany A", "Latin B")
     assert "No class named “<b>Gone</b>” was found" in week.text("#missing")
-    assert week.texts("#sections li > span") == ["<b>Gone</b> Not found", "Botany A No more meetings", "Latin B"]
-    assert week.texts(".entry b") == ["Latin B"]
+    assert week.texts("#sections li > span") == ["<b>Gone</b> Not found", "Botany A Cancelled", "Latin B"]
+    assert week.texts(".entry:not(.is-changed) b") == ["Latin B"]
     assert campus.events("Gone", "Latin B") == campus.events("Latin B")
     for path in ("/semana", "/semana.ics"):
         assert campus.get(path, grupo=["Gone", "Lost"]).status == 404
@@ -171,12 +171,14 @@ def test_failed_attempt_by_hand_changes_nothing_until_the_section_is_dismissed(c
     assert replies() == before
     campus.set_log_time(f"{TODAY} 09:00")
     campus.correct(dismisses=((1, "again"),))
-    assert campus.get("/semana", grupo="Soil A").status == 404
+    assert meetings(campus.week("Soil A")) == ["Soil A, 14:00–16:00, No longer listed"]
 
 
 def test_dismissed_draft_and_unconfirmed_requests_stay_hidden(campus):
+    campus.publish(False)
     campus.add("Dismissed A", "TU 10:00-11:00", seats=90)
     campus.correct(dismisses=((1, "Dismissed A"),))
+    campus.publish()
     campus.add("Large A", "TU 11:00-12:00", seats=50)
     campus.add("Denied A", "TU 11:00-12:00", seats=50, is_imported=False)
     campus.set_dates("draft", "2027-03-01", "2027-04-09")

@@ -6,13 +6,14 @@ event carries the stamp of the last version that changed it, so a change from to
 """
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from datetime import date, timedelta
 from functools import lru_cache
 from itertools import groupby
 from typing import NamedTuple, TypeAlias
 
 from ops.services.calendars.calendar_sections import CalendarSection, ChangeStamp, SectionVersion, TermSections
+from ops.text.places import Place
 from projections.rooms.domain.limits import WEEKS_MAX
 from projections.rooms.domain.meeting_times import (
     DAYS,
@@ -31,7 +32,7 @@ from projections.rooms.domain.term_calendar import TermCalendar, times_within_te
 TimeOfDay: TypeAlias = tuple[int, int]
 """A start and an end, in minutes since local midnight."""
 
-Rooms: TypeAlias = tuple[str, ...]
+Rooms: TypeAlias = tuple[Place, ...]
 
 
 class Recurrence(NamedTuple):
@@ -90,8 +91,12 @@ def dated_events_of_version(
         time = None if version.is_all_week else meeting.time
         for day, rooms in meeting.rooms.items():
             position = positions[day] = positions.get(day, 0) + 1
-            uid = f"{section_id}-{_format_compact_date(day)}-{position}"
+            uid = dated_uid(section_id, day, position)
             yield CalendarEvent(uid, day, time, rooms, None, False, version.summary, version.stamp)
+
+
+def dated_uid(section_id: str, day: date, position: int) -> str:
+    return f"{section_id}-{_format_compact_date(day)}-{position}"
 
 
 def build_weekly_events(term: TermSections, section: CalendarSection, first: date, last: date) -> list[CalendarEvent]:
@@ -130,7 +135,7 @@ def _calendar_for_undated_term(first: date, last: date) -> TermCalendar:
 
 def _weekly_meetings(version: SectionVersion, calendar: TermCalendar) -> Iterator[_WeeklyMeeting]:
     requested = times_within_term(calendar, version.meetings, is_weekly(version.hours))
-    placements = sorted(version.placements, key=lambda placement: name_sort_key(placement[0]))
+    placements = sorted(version.placements, key=lambda placement: name_sort_key(placement[0].id))
     for start, end, meeting_weeks in spans_of(version.hours or WHOLE_DAYS):
         weekday, slot = divmod(start, SLOTS_A_DAY)
         placed = [(room, times.weeks_during(start, end)) for room, times in placements]
@@ -236,14 +241,14 @@ def _current_and_cancelled_events(
     return [*current.values(), *cancelled.values()]
 
 
-def filter_events_by_room(all_events: list[CalendarEvent], rooms: Rooms | None) -> list[CalendarEvent]:
+def filter_events_by_room(all_events: list[CalendarEvent], room_ids: Collection[str] | None) -> list[CalendarEvent]:
     """Return the events in some rooms, without their other rooms. None selects all events."""
-    if rooms is None:
+    if room_ids is None:
         return all_events
     distinct_rooms = {event.rooms for event in all_events}
     visible_rooms = {}
     for event_rooms in distinct_rooms:
-        visible_rooms[event_rooms] = tuple(room for room in event_rooms if room in rooms)
+        visible_rooms[event_rooms] = tuple(room for room in event_rooms if room.id in room_ids)
     return [event._replace(rooms=visible_rooms[event.rooms]) for event in all_events if visible_rooms[event.rooms]]
 
 

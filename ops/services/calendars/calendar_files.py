@@ -13,10 +13,11 @@ from icalendar import Calendar, Timezone, TimezoneStandard, vDDDLists, vDDDTypes
 from icalendar.parser import Contentline
 
 from ops.config.time_zone import local_interval, today
-from ops.services.calendars.calendar_events import CalendarEvent, build_dated_events, build_weekly_events
+from ops.services.calendars.calendar_events import CalendarEvent, Rooms, build_dated_events, build_weekly_events
 from ops.services.calendars.calendar_sections import ChangeStamp, TermSections
 from ops.services.calendars.feed_window import FEED_BYTES_MAX, select_nearest_events
 from ops.text.formatting import printable_text
+from ops.text.places import place_in_words
 from projections.rooms.domain.meeting_times import DAYS
 
 _DAY: Final = timedelta(days=1)
@@ -143,6 +144,7 @@ class _EventWriter:
     def __init__(self, in_utc: bool) -> None:
         self._uses_utc = in_utc
         self._cached_text_property = cache(_encode_text_property)
+        self._cached_location_property = cache(_encode_location_property)
         self._cached_version_properties = cache(_encode_version_properties)
         self._cached_time_properties = cache(self._encode_time_properties)
 
@@ -175,7 +177,7 @@ class _EventWriter:
                 ]
                 yield _encode_property("EXDATE", vDDDLists(starts))
         if event.rooms:
-            yield self._cached_text_property("LOCATION", ", ".join(event.rooms))
+            yield self._cached_location_property(event.rooms)
         if event.is_cancelled:
             yield self._cached_text_property("STATUS", "CANCELLED")
         yield self._cached_text_property("END", "VEVENT")
@@ -198,6 +200,10 @@ class _EventWriter:
 def _encode_version_properties(changed_s: int, sequence: int) -> bytes:
     changed_at = datetime.fromtimestamp(changed_s, UTC)
     return _encode_property("DTSTAMP", vDDDTypes(changed_at)) + _encode_property("SEQUENCE", vInt(sequence))
+
+
+def _encode_location_property(rooms: Rooms) -> bytes:
+    return _encode_text_property("LOCATION", place_in_words(rooms))
 
 
 def _encode_uid_property(uid: str) -> bytes:

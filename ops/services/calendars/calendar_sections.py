@@ -6,6 +6,7 @@ from typing import Final, NamedTuple
 
 from ops.config.time_zone import today
 from ops.services.calendars.class_bookings import course_booking_numbers
+from ops.text.places import Place
 from projections.rooms.directory.grants import PERSON
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.meeting_times import Hours
@@ -25,7 +26,7 @@ BUILDING: Final = "building"
 PROGRAM: Final = "program"
 SECTION: Final = "section"
 
-NO_ROOM: Final = "Sin aula / No room"
+NO_ROOM: Final = Place("Sin aula / No room")
 """The location of a meeting that has no room. A calendar application does not state its user's language."""
 
 _CLOSED_TERM_RETENTION: Final = timedelta(days=365)
@@ -50,7 +51,7 @@ class SectionVersion(NamedTuple):
     hours: Hours
     meetings: Times
     is_all_week: bool
-    placements: tuple[tuple[str, Times], ...]
+    placements: tuple[tuple[Place, Times], ...]
     summary: str
     stamp: ChangeStamp
 
@@ -242,7 +243,7 @@ def build_section_version(
     requirements, names, placements = booking.requirements, booking.full_name, []
     for placement in booking.placements:
         room = (catalog or booking.term.catalog).rooms[placement.room]
-        placements += [(part, placement.times) for part in room.parts or (room.id,)]
+        placements += [(Place(part, room.building), placement.times) for part in room.parts or (room.id,)]
     meetings = Times.of(booking.hours) - booking.to_state().released
     if unplaced := meetings - union(times for _, times in placements):
         placements.append((NO_ROOM, unplaced))

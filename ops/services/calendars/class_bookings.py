@@ -9,7 +9,7 @@ from ops.services.calendars.published_bookings import is_announcement, shown_ver
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.columns import CLOSED, CONFIRMED
+from projections.rooms.history.columns import CLOSED, CONFIRMED, DENIED
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.denial_trace import DenialTrace
 from projections.rooms.queries.timetable import program_names, program_requests, section_names
@@ -27,15 +27,12 @@ def section_booking_numbers(history: RequestHistory, terms: Collection[str], add
         if found is not None and found.term != term:
             continue
         chains = term_chains(history, term)
-        if found is None:
-            own = _bookings_named(history, term, address)
-            classes = _classes_named(chains, own, address)
-        else:
-            own = _in_timetable(history, found.chain.bookings)
-            classes = [found.chain] if own else []
-        numbers.update(booking.number for booking in own)
-        for chain in classes:
-            numbers.update(exam.number for exam in _in_timetable(history, find_exams(chains, chain, exam_terms)))
+        own = _bookings_named(history, term, address) if found is None else found.chain.bookings
+        numbers |= _numbers_ever_listed(own)
+        if not (own := _in_timetable(history, own)):
+            continue
+        for chain in _classes_named(chains, own, address) if found is None else [found.chain]:
+            numbers |= _numbers_ever_listed(find_exams(chains, chain, exam_terms))
             numbers |= make_up_numbers(history, chain.bookings)
     return numbers
 
@@ -141,7 +138,16 @@ def open_announcements(history: RequestHistory, bookings: Iterable[Booking]) -> 
 def _bookings_named(history: RequestHistory, term: str, name: str) -> list[Booking]:
     candidates = history.candidates_by_name(term, [name])
     # A requester can give a booking any name.
-    return _in_timetable(history, [each for each in candidates if not each.owner and name in section_names(each)])
+    return [each for each in candidates if not each.owner and name in section_names(each)]
+
+
+def _numbers_ever_listed(bookings: Iterable[Booking]) -> set[int]:
+    """Keep the bookings that have ended too, because their meetings are reported as moved or cancelled."""
+    numbers = set()
+    for booking in bookings:
+        if booking.confirmed_seq or (booking.state == DENIED and booking.requirements.has_list_row):
+            numbers.add(booking.number)
+    return numbers
 
 
 def _in_timetable(history: RequestHistory, bookings: list[Booking]) -> list[Booking]:

@@ -22,8 +22,9 @@ from projections.rooms.domain.name_matching import name_sort_key, search_key
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.section_titles import other_titles
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.columns import CLOSED, CONFIRMED, DENIED, HELD
+from projections.rooms.history.columns import CLOSED, CONFIRMED, DENIED, HELD, RELEASED
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.former_meetings import CANCELLED
 from projections.rooms.queries.meeting_status import meeting_statuses
 from projections.rooms.queries.pending_decisions import open_denials_among
 from projections.rooms.queries.years import is_year
@@ -84,6 +85,7 @@ def find_classes(
     for term in _searched_terms(history, context):
         matches = list(filter(is_match, reversed(history.candidates_by_text(term, text))))
         visible = _visible_bookings(history, matches, audience)
+        visible += [booking for booking in matches if _is_reported_as_cancelled(context, booking)]
         # A make-up class has only the name of its class, so a search for the title would miss it.
         numbers = make_up_numbers(history, visible) - {booking.number for booking in visible}
         make_ups = [history.booking_by_number(number) for number in sorted(numbers)]
@@ -158,6 +160,15 @@ def _visible_bookings(history: RequestHistory, bookings: list[Booking], audience
     return visible
 
 
+def _is_reported_as_cancelled(context: ScheduleContext, booking: Booking) -> bool:
+    """Return whether a booking was released, and the week still marks its next meeting as cancelled."""
+    if booking.state != RELEASED:
+        return False
+    day = min((day for day in _meeting_days(booking, booking.hours) if day >= context.today), default=None)
+    parts = [] if day is None else context.schedule.meetings_of_requests([booking.number], day)
+    return any(part.change is not None and part.change.kind == CANCELLED for part in parts)
+
+
 def _is_own(booking: Booking, audience: Audience) -> bool:
     return bool(audience.owner) and booking.owner == audience.owner
 
@@ -210,7 +221,11 @@ def _describe_day(context: ScheduleContext, booking: Booking, day: date) -> Iter
     relative_days = {context.today: "search.today", context.today + timedelta(1): "search.tomorrow"}
     day_text = translate(relative_days[day]) if day in relative_days else date_in_words(day, translate, weekday=True)
     denials = {booking.number: Times.of(booking.hours)} if booking.state == DENIED else None
-    for status in meeting_statuses(context.schedule.meetings_of_requests([booking.number], day, denials)):
+    # A booking that it replaced has the room in which readers saw the meeting before.
+    numbers = [booking.number, *(former.number for former in booking.replaced_bookings if former.confirmed_seq)]
+    for status in meeting_statuses(context.schedule.meetings_of_requests(numbers, day, denials)):
+        if status.meeting.request != booking.number:
+            continue
         when = f"{day_text}, {time_range_in_words(status.meeting.start, status.meeting.end)}"
         place = abbreviated_place(status.rooms)
         if status.change is not None:

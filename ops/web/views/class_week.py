@@ -3,18 +3,21 @@
 Almost every student has another set of sections, so only the parts are worth caching.
 """
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from datetime import date
 from functools import cache, partial
 from typing import NamedTuple
 
 from ops.services.calendars.class_bookings import classes_in_address
+from ops.services.calendars.class_chains import is_short_booking, members_of
 from ops.services.calendars.class_keys import name_in_address
 from ops.web.views.class_meetings import ClassMeetings, NextMeeting
 from ops.web.views.links import SECTION
 from ops.web.views.schedule_blocks import Block
 from ops.web.views.schedule_context import ScheduleContext
 from ops.web.views.versioned_cache import VersionedCache
+from projections.rooms.history.columns import CLOSED, CONFIRMED, RELEASED
+from projections.rooms.history.store import RequestHistory
 
 
 class SubjectWeek(NamedTuple):
@@ -28,6 +31,7 @@ class SubjectWeek(NamedTuple):
     nearest_day   if the week has no meeting, the date of the next one or else of the last one
     next_meeting  only for a section
     is_over       true for a section whose meetings are all in the past
+    is_cancelled  true for a section that has lost its remaining meetings
     """
 
     address: str
@@ -39,6 +43,7 @@ class SubjectWeek(NamedTuple):
     nearest_day: date | None
     next_meeting: NextMeeting | None
     is_over: bool
+    is_cancelled: bool
 
     @property
     def exists(self) -> bool:
@@ -87,9 +92,11 @@ class ClassWeek:
         nearest_day = None if any(blocks.values()) else meetings.nearest_day(context.day)
         next_meeting = None
         is_over = False
+        is_cancelled = False
         if self._kind == SECTION and (next_meeting := meetings.next_meeting()) is None:
             last_day = meetings.nearest_day(context.today)
             is_over = last_day is not None and last_day < context.today
+            is_cancelled = _is_cancelled(context.terms.history, meetings.request_numbers)
         shown_name = name
         classes = []
         if self._kind == SECTION:
@@ -99,7 +106,16 @@ class ClassWeek:
         title = " / ".join(dict.fromkeys(each.title for each in classes if each.title))
         aliases = tuple(alias for each in classes for alias in (each.name, *each.keys))
         return SubjectWeek(
-            name, shown_name, title, aliases, meetings.request_numbers, blocks, nearest_day, next_meeting, is_over
+            name,
+            shown_name,
+            title,
+            aliases,
+            meetings.request_numbers,
+            blocks,
+            nearest_day,
+            next_meeting,
+            is_over,
+            is_cancelled,
         )
 
     @property
@@ -127,7 +143,9 @@ class ClassWeek:
         """Return a day's meetings in order of time. One that several subjects share appears once."""
         blocks: list[Block] = []
         for subject in self.subjects:
-            blocks += [block for block in subject.blocks[day] if block not in blocks]
+            # Sections that were joined share a meeting, but not the room that it had before.
+            shown = {block._replace(note="", details=()) for block in blocks}
+            blocks += [block for block in subject.blocks[day] if block._replace(note="", details=()) not in shown]
         blocks.sort(key=lambda block: (block.start, block.end))
         return [self._with_overlap_note(block, blocks, day) for block in blocks]
 
@@ -144,3 +162,12 @@ class ClassWeek:
             return block
         note = self.context.builder.translate("timetable.overlap", names=", ".join(dict.fromkeys(rivals)))
         return block._replace(kind="problem", note=". ".join(filter(None, (block.note, note))))
+
+
+def _is_cancelled(history: RequestHistory, numbers: Collection[int]) -> bool:
+    """Return whether a class's latest booking was cancelled. Its exams and make-up classes do not count."""
+    bookings = [booking for booking in map(history.booking_by_number, sorted(numbers)) if members_of(booking)]
+    regular = [booking for booking in bookings if not is_short_booking(booking)] or bookings
+    if not regular or any(booking.reported_state in (CONFIRMED, CLOSED) for booking in regular):
+        return False
+    return regular[-1].reported_state == RELEASED

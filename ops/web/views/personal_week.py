@@ -6,6 +6,7 @@ from functools import cache, partial
 from typing import NamedTuple
 
 from ops.config.time_zone import today
+from ops.services.calendars.schedule_readers import schedule_reader
 from ops.text.dates import dates_in_words
 from ops.text.meeting_notes import change_in_words
 from ops.text.places import place_in_words
@@ -46,7 +47,7 @@ class PersonalWeek:
         self._translate = translate
         self.days = [monday + timedelta(offset) for offset in range(7)]
         self._history = history
-        self._schedule_of = cache(partial(TermSchedule, history, today(), hides_drafts=True, account=account))
+        self._schedule_of = cache(partial(TermSchedule, history, schedule_reader(history, account=account)))
         since = min(monday, today())
         current = [
             each for each in personal_bookings(history, account) if not each.calendar or each.calendar.last >= since

@@ -7,6 +7,7 @@ from functools import cached_property
 from starlette.exceptions import HTTPException
 
 from ops.config import time_zone
+from ops.services.calendars.schedule_readers import schedule_reader
 from ops.text.translations import Translations
 from ops.web.views.booking_limits import BookingLimits, terms_being_prepared
 from ops.web.views.room_map import RoomMapBuilder
@@ -71,9 +72,9 @@ class VisibleTerms:
             history, map_builder = self.history, self._map_builder
             calendar = map_builder.calendar(term)
             catalog = map_builder.catalog(term)
-            hides_drafts = self._audience.is_public
+            reader = schedule_reader(history, is_public=self._audience.is_public)
             self._builders[term] = BlockBuilder(
-                DatedSchedule(history, term, catalog, calendar, self.now.date(), self.hidden, hides_drafts),
+                DatedSchedule(history, term, catalog, calendar, reader, self.hidden),
                 self._audience,
                 self._translate,
                 self.now,

@@ -18,7 +18,7 @@ from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import DENIED
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.former_meetings import FormerMeetings, MeetingChange, times_without_rooms
+from projections.rooms.queries.former_meetings import FormerMeetings, MeetingChange, ScheduleReader, times_without_rooms
 from projections.rooms.queries.overview import terms_on
 from projections.rooms.queries.placements import PlacementQuery, RoomClosure
 
@@ -80,7 +80,6 @@ class DatedSchedule:
 
     In a term without dates, a date stands for its weekday in any week. The cost of a question depends only on the
     requests that it concerns, so a page pays for the rooms that it shows. The `hidden_terms` are left out.
-    `hides_drafts` also leaves out the former times and rooms that a meeting only had while its term was a draft.
     """
 
     def __init__(
@@ -89,18 +88,17 @@ class DatedSchedule:
         term: str,
         catalog: Catalog,
         calendar: TermCalendar | None,
-        today: date,
+        reader: ScheduleReader,
         hidden_terms: Collection[str] = (),
-        hides_drafts: bool = False,
     ) -> None:
         self.term = term
         self.catalog = catalog
         self.calendar = calendar
         self._history = history
-        self._today = today
+        self._today = reader.today
         self._position_by_room_id = {room: position for position, room in enumerate(catalog.ids)}
         self._visible_terms = {name for name in history.terms if name not in hidden_terms}
-        self._schedule_of = cache(partial(TermSchedule, history, today, hides_drafts=hides_drafts))
+        self._schedule_of = cache(partial(TermSchedule, history, reader))
         self._terms_by_day: dict[date, list[TermSchedule]] = {}
 
     def booking_of(self, meeting: ScheduledMeeting) -> Booking:
@@ -159,19 +157,12 @@ class DatedSchedule:
 
 
 class TermSchedule:
-    """The meetings and closures of one term: now or, if it is closed, at its end.
+    """The meetings and closures of one term: now or, if it is closed, at its end."""
 
-    `account` names a reader who knows which rooms they have asked for.
-    """
-
-    def __init__(
-        self, history: RequestHistory, today: date, name: str, *, hides_drafts: bool, account: str = ""
-    ) -> None:
+    def __init__(self, history: RequestHistory, reader: ScheduleReader, name: str) -> None:
         self.name = name
-        self._today = today
-        self._account = account
+        self._reader = reader
         self._former_meetings_of: dict[tuple[int, Times], FormerMeetings] = {}
-        self._hides_drafts = hides_drafts
         self._history = history
         self._term = history.terms[name]
         self.seq = self._term.last_seq or history.seq
@@ -255,14 +246,7 @@ class TermSchedule:
         key = booking.row, denied_times
         if key not in self._former_meetings_of:
             self._former_meetings_of[key] = FormerMeetings(
-                self._history,
-                booking,
-                self._calendar,
-                self._today,
-                hides_drafts=self._hides_drafts,
-                is_room_closed=self._is_room_closed,
-                denied_times=denied_times,
-                is_for_owner=bool(self._account) and booking.owner == self._account,
+                self._history, booking, self._calendar, self._reader, self._is_room_closed, denied_times
             )
         for slot, change, was_single_date in self._former_meetings_of[key].on(day):
             yield self._build_meeting(booking, day, *slot)._replace(change=change, was_single_date=was_single_date)

@@ -6,6 +6,7 @@ from projections.rooms.domain.requested_dates import is_single_date
 from projections.rooms.history.columns import CONFIRMED, RELEASED
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_schedule import DatedSchedule, ScheduledMeeting
+from projections.rooms.queries.former_meetings import ScheduleReader
 from projections.rooms.queries.overview import terms_on
 from projections.rooms.queries.years import is_year
 
@@ -24,5 +25,5 @@ def events_on(history: RequestHistory, day: date) -> list[ScheduledMeeting]:
             if not has_classes or booking.owner or is_single_date(booking.requirements):
                 numbers.append(booking.number)
     term = history.terms[terms[0]]
-    schedule = DatedSchedule(history, term.name, term.catalog, term.calendar_at(history.seq), day)
+    schedule = DatedSchedule(history, term.name, term.catalog, term.calendar_at(history.seq), ScheduleReader(day))
     return [meeting for meeting in schedule.meetings_of_requests(numbers, day) if meeting.change is None]

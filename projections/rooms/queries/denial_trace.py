@@ -39,7 +39,7 @@ class DenialTrace:
         self._unreplaced = defaultdict[tuple[object, ...], list[Booking]](list)
         self._undone = defaultdict[tuple[object, ...], list[Booking]](list)
         for booking in requests:
-            if booking.confirmed_seq or (booking.state == DENIED and not _is_failed_replacement(booking)):
+            if booking.confirmed_seq or (booking.state == DENIED and not is_failed_replacement(booking)):
                 self._add(booking)
         remaining = (denial for denial in self._denials if denial.number not in self.replacements)
         self.open_rows = {denial.row for denial in remaining if not denial.dismissed_seq}
@@ -159,7 +159,7 @@ def namesakes(history: RequestHistory, denials: Sequence[Booking]) -> Iterator[B
     yield from history.successors_of(denials)
 
 
-def _is_failed_replacement(denial: Booking) -> bool:
+def is_failed_replacement(denial: Booking) -> bool:
     """Return whether the bookings that a denied request was to replace kept their rooms, or got them back."""
     former = [booking for booking in denial.replaced_bookings if booking.confirmed_seq]
     if not any(

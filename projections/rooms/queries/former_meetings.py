@@ -4,7 +4,7 @@ A meeting that a reader has seen is either still there, or is reported there as 
 a permanent change expires, so that a class does not appear twice for the rest of its term.
 """
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from datetime import date, timedelta
 from functools import cached_property, lru_cache
 from itertools import pairwise
@@ -20,19 +20,23 @@ from projections.rooms.domain.term_rules import OTHER_ROOM
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import DENIED
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.denial_trace import is_failed_replacement
 
 MOVED: Final = "moved"
 RESCHEDULED: Final = "rescheduled"
 CANCELLED: Final = "cancelled"
+UNLISTED: Final = "unlisted"
+"""A class without a room was dismissed. That may mean that it is cancelled, or that it needs no room."""
 
 NOTICE_WEEKS: Final = 2
 """A permanent change is reported on all its dates for this many weeks, and afterwards only in its first weeks."""
 
 
 class MeetingChange(NamedTuple):
-    """What became of a meeting: it was MOVED to `rooms` (none if it has no room), RESCHEDULED or CANCELLED.
+    """What became of a meeting: it was MOVED to other rooms, RESCHEDULED, CANCELLED or UNLISTED.
 
     to                its present time; None if it was cancelled, or if no single new meeting corresponds to it
+    rooms             its present rooms or, if it was MOVED, the new ones among them; none if it has no room
     request           the number of the booking that has it now, or 0
     is_expected_room  false for a room that a meeting only had between two moves
     """
@@ -78,13 +82,30 @@ class _BookingVersion(NamedTuple):
         return _occurrences(union(times for _, times in self.times_by_room), self.hours, calendar)
 
 
+class _ClassBooking(NamedTuple):
+    booking: Booking
+    version: _BookingVersion
+    meetings: frozenset[Occurrence]
+
+
+class ScheduleReader(NamedTuple):
+    """What decides which former meetings a schedule reports.
+
+    hides_drafts        omit what a booking only had while its term was a draft
+    account             a requester, who has also seen the rooms that they only asked for
+    bookings_of_class   returns all bookings of a booking's class, oldest first
+    """
+
+    today: date
+    hides_drafts: bool = False
+    account: str = ""
+    bookings_of_class: Callable[[Booking], Iterable[Booking]] = lambda _booking: ()
+
+
 class FormerMeetings:
     """The former meetings of a confirmed booking, or of a list's class without a room, in a term with dates.
 
-    hides_drafts     omit what the booking only had while its term was a draft
-    is_room_closed   whether the room at a position is closed on a date
-    denied_times     the meetings that a denied class still has
-    is_for_owner     the reader asked for the booking, and so has also seen the room that was only requested
+    `denied_times` are the meetings that a denied class still has. `is_room_closed` takes a position and a date.
     """
 
     def __init__(
@@ -92,22 +113,19 @@ class FormerMeetings:
         history: RequestHistory,
         booking: Booking,
         calendar: TermCalendar,
-        today: date,
-        *,
-        hides_drafts: bool,
+        reader: ScheduleReader,
         is_room_closed: Callable[[int, date], bool],
         denied_times: Times = NEVER,
-        is_for_owner: bool = False,
     ) -> None:
         self._history = history
         self._booking = booking
         self._calendar = calendar
-        self._today = today
+        self._reader = reader
         self._is_room_closed = is_room_closed
         if booking.state == DENIED:
-            self._versions = _versions_of_denial(history, booking, denied_times, hides_drafts)
+            self._versions = _versions_of_denial(history, booking, denied_times, reader)
         else:
-            self._versions = _versions_of_booking(history, booking, hides_drafts, is_for_owner)
+            self._versions = _versions_of_booking(history, booking, reader)
 
     def on(self, day: date) -> Iterator[FormerMeeting]:
         """Yield the meetings that are no longer at their time and room on a date, the most recently seen first."""
@@ -140,10 +158,12 @@ class FormerMeetings:
         if old.is_single_date:
             return True
         earlier_weeks = range(1 - calendar.week_of(day), 0)
-        if old.was_published:
-            is_recent = self._today - self._history.moment(new.seq).day <= timedelta(weeks=NOTICE_WEEKS)
-            weeks_before_notice = (week for week in earlier_weeks if week <= -NOTICE_WEEKS)
-            if is_recent or not any(meets(old, week) and not meets(new, week) for week in weeks_before_notice):
+        change_day = self._history.moment(new.seq).day
+        if old.was_published and day >= change_day:
+            if self._reader.today - change_day <= timedelta(weeks=NOTICE_WEEKS):
+                return True
+            weeks_since_change = range(max(earlier_weeks.start, -((day - change_day).days // 7)), 1 - NOTICE_WEEKS)
+            if not any(meets(old, week) and not meets(new, week) for week in weeks_since_change):
                 return True
         # The class has just met in this slot, or will return to it. A closed room keeps saying where its classes are.
         is_closed = slot.room is not None and self._is_room_closed(slot.room, day)
@@ -159,7 +179,7 @@ class FormerMeetings:
             return None
         kind, now = self._follow_meeting(index, when) if version.hours else (MOVED, when)
         if now is None:
-            return MeetingChange(kind)
+            return MeetingChange(UNLISTED if kind == CANCELLED and self._booking.state == DENIED else kind)
         request, positions = self._rooms_of_meeting(index, now)
         if now == when:
             if slot.room is None or (slot.room in positions and request != self._booking.number):
@@ -173,7 +193,7 @@ class FormerMeetings:
         """Follow a meeting through the later versions and the successors. Return its kind of change and its time."""
         steps = [version.meetings(self._calendar) for version in self._versions[index:]]
         if self._booking.ended_seq:  # its successors took over when it ended
-            steps[-1] = steps[-1].union(*self._successor_meetings(index).values())
+            steps[-1] = steps[-1].union(*(successor.meetings for successor in self._successors(index)))
         last_time = when
         kind = MOVED
         is_lost = False
@@ -193,7 +213,7 @@ class FormerMeetings:
                 kind = RESCHEDULED if gained else CANCELLED
                 is_lost = True
         # An import may divide a class, and give some meetings of a booking that goes on to a new one.
-        if is_lost and not any(last_time in meetings for meetings in self._successor_meetings(index).values()):
+        if is_lost and not any(last_time in successor.meetings for successor in self._successors(index)):
             return kind, None
         return kind, last_time
 
@@ -202,47 +222,35 @@ class FormerMeetings:
         number = self._booking.number
         version = self._versions[-1]
         if version.hours and meeting not in version.meetings(self._calendar):
-            for successor, meetings in self._successor_meetings(index).items():
-                if meeting in meetings:
-                    number = successor.number
-                    version = _build_version(successor)
+            for successor in self._successors(index):
+                if meeting in successor.meetings:
+                    number = successor.booking.number
+                    version = successor.version
         slots = version.slots_on(self._calendar, meeting.day)
         overlapping = [room for room, start, end in slots if start < meeting.end and meeting.start < end]
         return number, [room for room in overlapping if room is not None]
 
-    def _successor_meetings(self, index: int) -> dict[Booking, frozenset[Occurrence]]:
-        """Return the meetings of the bookings that may have taken over from the version at `index`, oldest first."""
+    def _successors(self, index: int) -> Iterator[_ClassBooking]:
+        """Yield the bookings that may have taken over from the version at `index`, oldest first."""
         booking = self._booking
-        last_seen_seq = self._versions[index + 1].seq
-        end_seq = max(last_seen_seq, booking.ended_seq)
-        successors = {}
-        for other in self._related_bookings:
+        end_seq = max(self._versions[index + 1].seq, booking.ended_seq)
+        for related in self._other_bookings:
+            other = related.booking
             # A namesake that already had its meetings is a parallel class, whose lecturer may be someone else.
             is_parallel = other.number < end_seq and not other.at(end_seq).ended_seq
             if not is_parallel or _is_replacement(booking, other) or _is_replacement(other, booking):
-                successors[other] = _build_version(other).meetings(self._calendar)
-        return successors
+                yield related
 
     @cached_property
-    def _related_bookings(self) -> list[Booking]:
-        """The other bookings of its class that readers see: those with its name, or else those that replace it."""
-        history, booking = self._history, self._booking
-        if booking.owner:  # a requester can give a booking any name
-            return []
-        names = set(booking.names)
-        was_single_date = self._versions[0].is_single_date
-        related = []
-        for other in history.candidates_by_name(booking.term.name, names):
-            if other.row == booking.row or other.owner or names.isdisjoint(other.names):
-                continue
-            # An exam has the name of its class, and so may a class of another faculty.
-            is_same_kind = is_single_date(other.at(0).requirements) == was_single_date
-            is_namesake = is_same_kind and other.faculty_id == booking.faculty_id
-            if is_namesake or _is_replacement(booking, other) or _is_replacement(other, booking):
-                related.append(other)
-        if not related and booking.ended_seq:
-            related = [*booking.replaced_bookings, *history.successors_of([booking])]
-        return [other.at(booking.seq) for other in related if _is_shown(other, booking)]
+    def _other_bookings(self) -> list[_ClassBooking]:
+        booking = self._booking
+        others = []
+        for other in self._reader.bookings_of_class(booking):
+            other = other.at(booking.seq)
+            if other.row != booking.row and _is_shown(other, booking):
+                version = _build_version(other)
+                others.append(_ClassBooking(other, version, version.meetings(self._calendar)))
+        return others
 
     def _mark_expected_rooms(self, found: Sequence[tuple[int, FormerMeeting]]) -> Iterator[FormerMeeting]:
         """After several moves, readers expect a meeting in its class's usual room, or else where it was last."""
@@ -275,19 +283,17 @@ def _build_version(booking: Booking) -> _BookingVersion:
     return _BookingVersion(booking.hours, tuple(times_by_room), is_single_date(booking.requirements), booking.seq)
 
 
-def _versions_of_booking(
-    history: RequestHistory, booking: Booking, hides_drafts: bool, is_for_owner: bool
-) -> list[_BookingVersion]:
+def _versions_of_booking(history: RequestHistory, booking: Booking, reader: ScheduleReader) -> list[_BookingVersion]:
     """Return the versions that differ in their meetings, oldest first. The last one is the present."""
     term = booking.term.name
     seqs = {step.seq for step in booking.timeline()}
     seqs.update(history.rule_change_seqs(term))  # one of them may have published the term
-    first_seq = booking.answered_seq if is_for_owner else _approval_seq(booking)
+    first_seq = booking.answered_seq if reader.account == booking.owner else _approval_seq(booking)
     versions: list[_BookingVersion] = []
     last_values = None
     for seq in sorted(seq for seq in {*seqs, booking.seq} if first_seq <= seq <= booking.seq):
         is_published = history.is_published(term, seq)
-        if hides_drafts and not is_published and seq < booking.seq:
+        if reader.hides_drafts and not is_published and seq < booking.seq:
             continue
         version = booking.at(seq)
         # Most corrections only change the enrollment.
@@ -309,18 +315,24 @@ def _approval_seq(booking: Booking) -> int:
 
 
 def _versions_of_denial(
-    history: RequestHistory, denial: Booking, remaining_times: Times, hides_drafts: bool
+    history: RequestHistory, denial: Booking, remaining_times: Times, reader: ScheduleReader
 ) -> list[_BookingVersion]:
     """Return a denied class as it was listed and, if it has lost meetings since, as it is now."""
     listed = _build_version(denial)
-    if remaining_times == Times.of(denial.hours):
+    if remaining_times == Times.of(denial.hours) or is_failed_replacement(denial):
         return [listed]
-    namesakes = history.candidates_by_name(denial.term.name, denial.names)
-    later_seqs = [other.number for other in namesakes if other.number > denial.number and other.name == denial.name]
-    end_seq = denial.dismissed_seq or min(later_seqs, default=denial.number)
+    end_seqs = [denial.dismissed_seq]
+    for other in reader.bookings_of_class(denial):
+        if other.number > denial.number:
+            # A request by hand that was denied too changes nothing until it is dismissed.
+            is_listed = other.confirmed_seq or other.requirements.has_list_row
+            end_seqs.append(other.number if is_listed else other.dismissed_seq)
+    end_seq = min(filter(None, end_seqs), default=denial.number)
     was_published = history.was_published_during(denial.term.name, denial.number, end_seq)
     current = listed._replace(times_by_room=((None, remaining_times),), seq=end_seq)
-    return [listed._replace(was_published=was_published), current] if was_published or not hides_drafts else [current]
+    if reader.hides_drafts and not was_published:
+        return [current]
+    return [listed._replace(was_published=was_published), current]
 
 
 def _is_replacement(booking: Booking, other: Booking) -> bool:
@@ -332,7 +344,7 @@ def _is_shown(other: Booking, booking: Booking) -> bool:
     if other.state != DENIED:
         return bool(other.confirmed_seq)
     is_current = other.number > booking.number or (booking.is_undone and _is_replacement(other, booking))
-    return is_current and other.requirements.has_list_row and not other.dismissed_seq
+    return is_current and other.requirements.has_list_row and not (other.dismissed_seq or is_failed_replacement(other))
 
 
 @lru_cache(maxsize=1_024)

@@ -172,7 +172,7 @@ def _feed_facts(campus, term):
     for section in sections.sections:
         name = section.id.partition("-")[0]
         for event in build_dated_events(sections, section):
-            for room in () if event.is_cancelled else set(event.rooms) - {NO_ROOM}:
+            for room in () if event.is_cancelled else {place.id for place in event.rooms if place != NO_ROOM}:
                 found.update((*fact, name) for fact in facts(room, Meeting(event.day, *event.time or (0, 1440))))
     return found
 

@@ -22,7 +22,7 @@ from projections.rooms.commands import ACCEPTED, DENIED, RELEASED, Proposal, Res
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_schedule import DatedSchedule
 from projections.rooms.queries.explanations import build_explanation
-from projections.rooms.queries.former_meetings import CANCELLED, MOVED
+from projections.rooms.queries.former_meetings import CANCELLED, MOVED, ScheduleReader
 from projections.rooms.queries.shortfalls import RemedyKind, shortfall_of
 from tests.unit.rooms.driver import Driver
 
@@ -63,7 +63,7 @@ class InProcessCluster:
         history = RequestHistory.of(self.driver.batches)
         term = history.terms[self.term.name]
         catalog, calendar = term.catalog_at(history.seq), term.calendar_at(history.seq)
-        return DatedSchedule(history, self.term.name, catalog, calendar, self.term.today)
+        return DatedSchedule(history, self.term.name, catalog, calendar, ScheduleReader(self.term.today))
 
 
 @pytest.mark.parametrize("today", NEW_YEAR_WEEK, ids=str)

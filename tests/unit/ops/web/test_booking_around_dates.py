@@ -19,6 +19,7 @@ from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.taken_dates import Substitute
 from projections.rooms.queries.dated_schedule import DatedSchedule
+from projections.rooms.queries.former_meetings import ScheduleReader
 from projections.rooms.queries.notices import find_notices
 from tests.laws.campus import TERM
 from tests.laws.laws import MAIL
@@ -100,7 +101,9 @@ def test_room_found_for_a_denied_row_can_be_taken_back(campus):
 
 
 def test_timetable_shows_no_meeting_as_changed(campus, booking):
-    schedule = DatedSchedule(campus.history, TERM, booking.term.catalog, booking.calendar, date(2035, 8, 20))
+    schedule = DatedSchedule(
+        campus.history, TERM, booking.term.catalog, booking.calendar, ScheduleReader(date(2035, 8, 20))
+    )
     days = [meeting.day for meeting in booking.dated_times(Times.of(HOURS)).occurrences()]
     shown = [meeting for day in days for meeting in schedule.meetings_of_requests([booking.number], day)]
     assert [meeting.change for meeting in shown] == [None] * 12

@@ -14,7 +14,7 @@ from ops.services.calendars.calendar_events import CalendarEvent
 from ops.services.calendars.calendar_sections import PROGRAM, ROOM, SECTION, terms_shown_in_feeds
 from ops.services.calendars.class_bookings import was_ever_published
 from ops.services.calendars.class_keys import name_in_address
-from ops.services.calendars.public_events import select_public_events
+from ops.services.calendars.public_events import combine_events, select_public_events
 from ops.text.term_labels import term_label
 from ops.web.conditional_requests import revalidation_headers
 from ops.web.server import get_site_context, translations_for
@@ -87,8 +87,7 @@ def render_calendar_file(
     if (response := not_modified_response(request, tag)) is not None:
         return response
     limited_tag = limited_feed_tag(tag)
-    # Cross-listed sections share all their events, and the sections of a course share its exams.
-    events = dict.fromkeys(event for part in parts for event in part.events)
+    events = combine_events(part.events for part in parts)
     file_name = names[0] if len(names) == 1 else "horario"
     # A requester's calendar needs a session, so it is always a download.
     is_download = request.query_params.get("completo") == "si" or not audience.is_visitor

@@ -273,7 +273,8 @@ def test_cancelled_and_rescheduled_meetings_are_told_apart(campus, site):
     campus.amend("algebra", on(MONDAY), dates=(("2027-03-16", 540, 600),))
     campus.amend("algebra", on("2027-03-16"), dates=(("2027-03-18", 600, 660),))
     assert week(site, MONDAY) == [
-        "Monday 15 changed: Sistemas algebra, 8:00–10:00, Moved to March 18, 10:00–11:00",
+        "Monday 15 changed: Sistemas algebra, 8:00–10:00, Moved to Thursday, March 18, 10:00–11:00",
+        "Tuesday 16 changed: Sistemas algebra, 9:00–10:00, Moved to Thursday, March 18, 10:00–11:00",
         "Thursday 18 weekly: Sistemas algebra, 10:00–11:00",
     ]
     assert week(site, "2027-03-29") == ["Monday 29 changed: Sistemas algebra, 8:00–10:00, Cancelled"]
