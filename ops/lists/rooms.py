@@ -37,7 +37,6 @@ from ops.lists.tables.columns import (
 )
 from ops.lists.tables.row_cleanup import is_total_label
 from ops.lists.tables.table_detection import DetectedTable, find_table, read_columns
-from ops.text.places import NO_BUILDING
 from projections.rooms.directory.events import ImportAnswersSaved
 from projections.rooms.directory.import_answers import ANSWERS_BYTES_MAX, MEANINGS_MAX, ROOM_LISTS, are_within_limits
 from projections.rooms.directory.state import Directory
@@ -45,6 +44,7 @@ from projections.rooms.domain.catalog import (
     CLASSROOM,
     KINDS,
     LAB,
+    NO_BUILDING,
     SEATS_MAX,
     Catalog,
     CatalogInvalid,

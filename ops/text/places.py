@@ -7,10 +7,7 @@ from typing import Final, NamedTuple
 
 from es.name_validation import fold_for_search
 from ops.text.room_ranges import abbreviate_room_ids
-from projections.rooms.domain.catalog import Room
-
-NO_BUILDING: Final = "Campus"
-"""The building assigned to all rooms if their list names no buildings."""
+from projections.rooms.domain.catalog import NO_BUILDING, Room
 
 _LETTERS_OR_DIGITS: Final = re.compile(r"[^\W\d_]+|\d+")
 

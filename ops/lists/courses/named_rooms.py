@@ -8,9 +8,8 @@ from ops.lists.list_options import TermDetails
 from ops.lists.rooms import prefix_with_building
 from ops.lists.tables.cells import is_placeholder, split_labels
 from ops.lists.tables.columns import cell_at
-from ops.text.places import NO_BUILDING
 from ops.words import words_in
-from projections.rooms.domain.catalog import Room
+from projections.rooms.domain.catalog import NO_BUILDING, Room
 from projections.rooms.domain.name_matching import normalize_name
 
 

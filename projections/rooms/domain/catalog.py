@@ -31,6 +31,9 @@ LAB: Final = "lab"
 KINDS: Final = (CLASSROOM, LAB)
 SEATS_MAX: Final = 10_000
 
+NO_BUILDING: Final = "Campus"
+"""The building assigned to all rooms if their list names no buildings."""
+
 ALL_ROOMS: Final = -1
 """A bitmask that contains every room of any catalog."""
 
