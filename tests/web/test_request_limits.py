@@ -107,13 +107,14 @@ def test_longest_parameters_are_not_kept_in_memory(site):
     def visit(number):
         for url in public_urls(f"{number}{LONGEST[1:]}"):
             site.send(url)
-        gc.collect()
         return tracemalloc.get_traced_memory()[0]
 
     visit(0)  # compiles the templates
+    gc.disable()  # the web process collects only after hundreds of requests
     tracemalloc.start()
     try:
         first_bytes, *later_bytes = map(visit, range(1, 7))
     finally:
         tracemalloc.stop()
+        gc.enable()
     assert later_bytes[-1] - first_bytes < len(later_bytes) * PARAMETER_CHARS_MAX, "a text was kept from each visit"
