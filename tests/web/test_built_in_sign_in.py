@@ -204,6 +204,14 @@ def test_student_lands_on_the_timetable_and_can_learn_why(site, visit):
     page.wait_for_url(f"{site.url}/horario")
 
 
+@pytest.mark.usefixtures("without_default_role")
+def test_refusal_behind_the_proxy_leads_to_the_messenger_and_the_timetable(site, check_look):
+    page = ProxyClient(site, "chatter@example.edu", "/registro", "es")
+    assert [link["href"] for link in page.find_all("main a")] == ["/chat/chatter/", "/horario"]
+    check_look(page, "no-access")
+    assert page.goto("/mensajes").url == f"{site.url}/chat/chatter/"
+
+
 def test_link_signs_in_although_its_form_is_folded(site, visit):
     expect(visit(site.new_link(), signed_in=False).locator(".who")).to_be_visible()
 

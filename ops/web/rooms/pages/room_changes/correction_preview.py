@@ -222,10 +222,9 @@ def build_routes(
         except UndoRefused as refusal:
             later_event = follower.log.event(refusal.conflict or seq)
             assert later_event is not None, "the conflict is an event of the same history"
+            conflict = event_in_words(later_event, follower.history, translate, person.reader)
             problem = translate(
-                "preview.undo_conflict",
-                seq=str(later_event.seq),
-                event=replace_year_names(event_in_words(later_event, follower.history, translate), translate),
+                "preview.undo_conflict", seq=str(later_event.seq), event=replace_year_names(conflict, translate)
             )
             return _render_refusal_page(request, origin, problem, later_event.seq)
         origin = origin._replace(notes=(*origin.notes, *(note.text(translate) for note in plan.notes)))
