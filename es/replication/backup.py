@@ -8,9 +8,11 @@ from es.errors import RemoteProtocolError
 from es.limits import STASH_FRAMES_MAX, TAIL_BATCHES_MAX
 from es.log.base import EMPTY, LogHead
 from es.log.chain_rules import find_link_error, head_of
+from es.replication.clock_reading import LONG_AGO_US
 from es.replication.data_node import DataNode
 from es.replication.effects import Halt
 from es.replication.messages import NUMBER_END, Ack, Batches, Beacon, BeaconAck, Fetch, Frame, Mismatch
+from es.replication.reserve import RESTING_LAG_MAX_US
 
 FOLLOWED_BATCHES_MAX = 2 * TAIL_BATCHES_MAX
 """The limit on batches that a backup holds in memory until they are both durable and committed.
@@ -46,6 +48,8 @@ class BackupRole:
         self.level_us = now_us
         self._primary_commit_seq = 0
         self._beacon_sent_us = 0
+        self._applied_commits_us = LONG_AGO_US
+        """When a beacon last found this node with a working disk, and with every committed event applied."""
         self._blocked_commit_seq: int | None = None
         """The commit point in the last beacon, if a batch was waiting then."""
         self._blocked_since_us = now_us
@@ -193,6 +197,8 @@ class BackupRole:
         if node.is_disk_stalled(now_us):
             node.count_ignored("beacon while stalled")
             return
+        if node.fold.seq >= beacon.commit_seq:
+            self._applied_commits_us = now_us
         seq, hash_ = self._acknowledgeable_position()
         register = beacon.register
         ack = BeaconAck(node.cluster_id, register.epoch, node.me, beacon.sent_us, seq, hash_, node.fold.seq)
@@ -377,8 +383,8 @@ class BackupRole:
         node.save_commit_if_idle(now_us)
 
     def is_following(self, now_us: int) -> bool:
-        """Return whether this backup has compared its log with the primary's, and still receives its beacons."""
-        return self.matched is not None and self._has_received_beacon() and not self.suspects_primary(now_us)
+        """Return whether this backup receives the primary's beacons, and has recently applied all its commits."""
+        return now_us - self._applied_commits_us <= RESTING_LAG_MAX_US and not self.suspects_primary(now_us)
 
     def suspects_primary(self, now_us: int) -> bool:
         """Return whether the primary is gone, silent for `grace` or stuck, so that this backup may take over (R5)."""

@@ -47,7 +47,7 @@ from es.replication.messages import (
     sorted_members,
 )
 from es.replication.primary import PrimaryRole
-from es.replication.reserve import RESTING_LAG_MAX_US, HandoverPacer, ReserveState
+from es.replication.reserve import HandoverPacer, ReserveState
 from es.replication.role_transitions import TRANSITIONS, Role
 from es.replication.timing import Timing
 from es.replication.witness_pacing import HeartbeatPacer, prevote_interval_us
@@ -185,7 +185,7 @@ class Replica:
             return ReserveState.IN_SYNC
         backup_role = self.following
         is_following = backup_role is not None and backup_role.is_following(now.boot_us)
-        return ReserveState.RESTING if is_following and self.lag_us(now) <= RESTING_LAG_MAX_US else ReserveState.LAGGING
+        return ReserveState.RESTING if is_following else ReserveState.LAGGING
 
     def commit_wait_us(self, now: ClockReading) -> int:
         """Return how long the oldest uncommitted batch has waited, or 0 if there is none or this is a backup.

@@ -310,6 +310,13 @@ def init_with_two_copies(parent: Path, servers: int = 2) -> Path:
     return directory
 
 
+def init_with_one_copy(directory: Path, servers: int, faculties: int) -> None:
+    """Create a cluster whose last server keeps serving alone."""
+    options = "--servers", servers, "--min-copies", 1, "--faculties", faculties, "--base-port", find_free_base_port()
+    process = aulario("init", "--dir", directory, *options)
+    assert process.returncode == 0, process.stderr
+
+
 def logged_in_sync_sets(directory: Path) -> list[list[str]]:
     events = map(json.loads, aulario("log", "export", "--dir", directory).stdout.splitlines())
     return [event["body"]["in_sync"] for event in events if event["type"] == "EpochStarted"]

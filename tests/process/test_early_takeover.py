@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from ops.config.directory import log_directory, read_process_ids
-from tests.process.running_cluster import aulario, cluster, reset_connections, wait_for
+from tests.process.running_cluster import aulario, cluster, init_with_one_copy, reset_connections, wait_for
 from tests.unit.ops.command import json_lines
 
 GRACE_MS = 3_000
@@ -65,6 +65,7 @@ def count_connections(endpoint):
 def test_killed_backups_are_removed_without_a_timeout(tmp_path, servers):
     hour_ms = 3_600_000
     settings = {f"AULARIO_TIMING_{name}_MS": str(hour_ms) for name in ("SHRINK", "GRACE")}
+    init_with_one_copy(tmp_path / "c", servers, faculties=0)
     with cluster(tmp_path / "c", "--faculties", 0, "--servers", servers, settings=settings) as running:
         primary = running.active()["name"]
         # A backup can be in sync before the primary has connected to its beacons, and only that reveals its exit.

@@ -8,7 +8,7 @@ from subprocess import CompletedProcess
 import pytest
 
 from tests.process.reader import Example, examples_in
-from tests.process.running_cluster import REPOSITORY, RunningCluster, aulario, cluster, wait_for
+from tests.process.running_cluster import REPOSITORY, RunningCluster, aulario, cluster, init_with_one_copy, wait_for
 
 HEADING = "Continue from a server that was out of sync"
 PAGE = (REPOSITORY / "docs/operate/backup.md").read_text(encoding="utf-8")
@@ -29,6 +29,7 @@ def run_documented(example: Example, home: Path) -> CompletedProcess[str]:
 def stopped(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Create a cluster in which c stopped before the backup, b stopped after it, and a then lost its disk."""
     home = tmp_path_factory.mktemp("s")
+    init_with_one_copy(home / "cluster", servers=3, faculties=1)
     with cluster(home / "cluster", *OPTIONS) as running:
         pids = {server["name"]: server["pid"] for server in running.complete_status()["servers"]}
         # Unlike a server in service, one that has only just started may have no signed checkpoint yet.

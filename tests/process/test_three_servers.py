@@ -1,10 +1,10 @@
-"""A cluster of three servers keeps working when only one server is left."""
+"""With `min_copies = 1`, a cluster of three servers keeps working when only one server is left."""
 
 import json
 import signal
 from pathlib import Path
 
-from tests.process.running_cluster import aulario, cluster, wait_for
+from tests.process.running_cluster import aulario, cluster, init_with_one_copy, wait_for
 
 
 def test_cluster_survives_the_death_of_two_of_three_servers(tmp_path: Path) -> None:
@@ -14,6 +14,7 @@ def test_cluster_survives_the_death_of_two_of_three_servers(tmp_path: Path) -> N
         number: int = json.loads(process.stdout)["recibo"]["copias"]
         return number
 
+    init_with_one_copy(tmp_path / "c", servers=3, faculties=1)
     with cluster(tmp_path / "c", "--servers", 3, "--faculties", 1, "--profile", "slow") as running:
         running.wait_in_sync()
         assert copies("Historia") == 3

@@ -134,7 +134,14 @@ def test_reserve_reports_its_state():
     cluster.client.send_command(["credit", "x", "5"], "a")
     assert state_after(1_000_000) is ReserveState.RESTING
     assert state_after(1_500_000) is ReserveState.LAGGING
+    cluster.crash("c")
+    cluster.restart("c")
+    assert state_after(500_000) is ReserveState.LAGGING  # it has never caught up in this run
     cluster.holding.clear()
+    assert state_after(500_000) is ReserveState.RESTING
+    cluster.stall_disk("c", 3_000_000)
+    cluster.client.send_command(["credit", "y", "5"], "a")
+    assert state_after(2_900_000) is ReserveState.LAGGING
     cluster.crash("b")
     assert state_after(1_000_000) is ReserveState.IN_SYNC
 
