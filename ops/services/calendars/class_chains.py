@@ -64,9 +64,12 @@ class ClassMember(NamedTuple):
 
     @property
     def crn(self) -> str:
-        """Its row's id, or "". A booking records only that of its first member."""
+        """Its row's id, or "" if it has none that identifies a section."""
         requirements = self.booking.requirements
-        row_id = "" if self.position else dict(requirements.origin).get("id", "")
+        if self.position:
+            row_id = origin.id_of_member(self.position) if (origin := self.booking.origin) else ""
+        else:
+            row_id = dict(requirements.origin).get("id", "")  # parsing a whole origin is slow
         # The log does not record the column's role, and a numbered list gives a section's lecture and lab two ids.
         may_be_row_number = row_id.isdecimal() and len(row_id) <= _ROW_NUMBER_DIGITS_MAX
         return "" if may_be_row_number and requirements.group else row_id
@@ -249,11 +252,14 @@ def _find_predecessor(member: ClassMember, namesakes: _Namesakes) -> ClassMember
         same_crn = next((old for old in replaced if old.crn == crn), None)
         if same_crn := same_crn or namesakes.find_latest(None, is_short, crn):
             return same_crn
-    if same_name := [old for old in replaced if old.names & member.names]:
+    # A member that keeps its CRN under another number leaves its name to a new class.
+    kept_crns = {each.crn for each in members_of(booking)} - {""} if replaced else set()
+    unclaimed = [old for old in replaced if old.crn not in kept_crns]
+    if same_name := [old for old in unclaimed if old.names & member.names]:
         return next((old for old in same_name if old.faculty_id == member.faculty_id), same_name[0])
     # A section that joins another one does not continue it.
-    if len(replaced) == 1 and not member.position and replaced[0].names.isdisjoint(booking.names):
-        return replaced[0]
+    if len(replaced) == 1 and not member.position and unclaimed and unclaimed[0].names.isdisjoint(booking.names):
+        return unclaimed[0]
     return namesakes.find_latest(member.faculty_id, is_short, "" if crn else None)
 
 

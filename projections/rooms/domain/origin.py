@@ -25,6 +25,8 @@ from projections.rooms.domain.requirements import (
 _DETAIL: Final = "#"
 """Precedes a detail's name in the stored form."""
 
+_NO_ID: Final = "-"
+
 MEANS_LAB, MEANS_WEEKS, MEANS_TEXT = "lab", "weeks", "text"
 FIELD_BY_MEANING: Final = {MEANS_LAB: "rooms", MEANS_WEEKS: "dates"}
 """The field of a row, as in `ImportedRequest.stated`, that each kind of meaning decides."""
@@ -56,6 +58,7 @@ class Origin(NamedTuple):
     - `question`: the stored form of a `Question`, if an import could not apply the row
     - `is_unfinished`: the row has returned to its list, and its new booking does not have all the old one's edits yet
     - `awaits_rooms`: it is still to get the rooms that were chosen for its predecessors, which their release frees
+    - `further_ids`: the row id of each further cross-listed section, or ""; empty if none was recorded
     """
 
     times: Requirements
@@ -77,10 +80,16 @@ class Origin(NamedTuple):
     question: NamedTexts = ()
     is_unfinished: bool = False
     awaits_rooms: bool = False
+    further_ids: tuple[str, ...] = ()
 
     @property
     def has_kept_rooms(self) -> bool:
         return bool(self.room) or self.rooms_kept == KEPT
+
+    def id_of_member(self, position: int) -> str:
+        """Return the row id of the section at this index of a class's names, or "" if it is unknown."""
+        row_ids = self.row_id, *self.further_ids
+        return row_ids[position] if position < len(row_ids) else ""
 
     @staticmethod
     def of(requirements: Requirements) -> Origin:
@@ -122,6 +131,7 @@ class Origin(NamedTuple):
             "rooms_kept": self.rooms_kept,
             "unfinished": "yes" if self.is_unfinished else "",
             "awaits_rooms": "yes" if self.awaits_rooms else "",
+            "further_ids": " ".join(row_id or _NO_ID for row_id in self.further_ids),
             **dict(self.question),
         }
         details = ((_DETAIL + name, text) for name, text in self.details)
@@ -163,6 +173,7 @@ class Origin(NamedTuple):
                 question_texts(origin) if QUESTION in texts else (),
                 "unfinished" in texts,
                 "awaits_rooms" in texts,
+                tuple("" if row_id == _NO_ID else row_id for row_id in get("further_ids", "").split()),
             )
         except KeyError, ValueError:
             return None

@@ -169,7 +169,7 @@ class ImportCheck:
             own = [booking for booking in by_name[name] if booking.belongs_to(name, faculty_id)]
             for row in (self._rows[index] for index in indexes):
                 changed = [by_key[key] for key in row.changed_keys or () if key in by_key]
-                own += [booking for booking in changed if _is_same_section(name, row, booking.stored.names)]
+                own += [booking for booking in changed if _is_same_section(name, row, booking.stored)]
                 # A section that passes to another faculty keeps its id, even if its booking is taken for missing.
                 missing = [booking for booking in by_name[name] if booking.key in self._missing_keys]
                 row_ids = {row.request.stored_row_id, *row.request.member_ids} - {""}
@@ -222,11 +222,14 @@ def _changed_sections(
     return {section: own for section, own in indexes.items() if overruled.isdisjoint(own)}
 
 
-def _is_same_section(name: str, row: CheckedRow, old_names: Sequence[str]) -> bool:
+def _is_same_section(name: str, row: CheckedRow, booking: TermBooking) -> bool:
     """Return whether a booking that a row changes has this section of the row, in any faculty or under an old name."""
     names = [each for _, each in row.sections]
-    is_renamed = name == names[0] and names[1:] == list(old_names[1:])
-    return name in old_names or is_renamed
+    is_renamed = name == names[0] and names[1:] == list(booking.names[1:])
+    row_ids = dict(zip(names, row.request.member_ids or (row.request.stored_row_id,), strict=False))
+    old_ids = {booking.origin.row_id, *booking.origin.further_ids} - {""}
+    has_same_crn = row.request.has_crn and row_ids.get(name) in old_ids
+    return name in booking.names or is_renamed or has_same_crn
 
 
 @dataclass(eq=False)

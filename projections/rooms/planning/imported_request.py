@@ -1,5 +1,6 @@
 """A request that was read from a row of a list."""
 
+import re
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.booking_kinds import is_short_event
@@ -13,6 +14,8 @@ CALENDAR_DATES: Final = "calendar_dates"
 """In `ImportedRequest.stated` if the list gives dates instead of weeks."""
 
 _ROW_ID_CHARS_MAX: Final = 64
+_FURTHER_ID: Final = re.compile(r"[0-9A-Za-z][!-~]{0,19}")
+"""The ids of all further members share one text of an origin, whose size is limited."""
 
 
 class ImportedRequest(NamedTuple):
@@ -93,6 +96,15 @@ class ImportedRequest(NamedTuple):
     @property
     def stored_row_id(self) -> str:
         return shorten_row_id(self.row_id)
+
+    @property
+    def stored_further_ids(self) -> tuple[str, ...]:
+        """The value of `Origin.further_ids`. An id that several members share identifies only the first."""
+        row_ids = []
+        for position, row_id in enumerate(self.member_ids[1:], 1):
+            is_storable = _FURTHER_ID.fullmatch(row_id) and row_id not in self.member_ids[:position]
+            row_ids.append(row_id if is_storable else "")
+        return tuple(row_ids) if any(row_ids) else ()
 
     def as_sent(self) -> ImportedRequest:
         """Return the request with the room counts and requirements that the servers receive."""

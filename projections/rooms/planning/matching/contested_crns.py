@@ -2,10 +2,20 @@
 
 from collections import defaultdict
 from collections.abc import Hashable, Sequence
+from typing import NamedTuple
 
 from projections.rooms.planning.matching.list_row import ListRow
 from projections.rooms.planning.matching.pairing_pool import Item, PairingPool
 from projections.rooms.planning.term_bookings import TermBooking
+
+
+class RenumberedMember(NamedTuple):
+    """A section of a booking, and the row that has its CRN. The positions are indexes into their names."""
+
+    booking: TermBooking
+    position: int
+    row: ListRow
+    row_position: int
 
 
 def find_contested_crns(
@@ -27,10 +37,35 @@ def find_contested_crns(
     return contested
 
 
+def find_renumbered_members(rows: Sequence[ListRow], bookings: Sequence[TermBooking]) -> list[RenumberedMember]:
+    """Return the sections that are or become cross-listed, and whose CRN now has another number in their course."""
+    rows_by_crn = defaultdict[str, list[tuple[ListRow, int]]](list)
+    for row in rows:
+        for position in range(len(row.names)) if row.request.has_crn else ():
+            rows_by_crn[row.origin.id_of_member(position)].append((row, position))
+    rows_by_crn.pop("", None)
+    renumbered = []
+    for booking in bookings if rows_by_crn else ():
+        for position, old_name in enumerate(booking.names):
+            matches = rows_by_crn.get(booking.origin.id_of_member(position), [])
+            # A CRN that several sections share, such as `TBA`, identifies none.
+            if len({row.names[index] for row, index in matches}) != 1:
+                continue
+            for row, index in matches:
+                is_cross_listed = len(booking.names) > 1 or len(row.names) > 1
+                if is_cross_listed and _is_other_section_of_course(row.names[index], old_name):
+                    renumbered.append(RenumberedMember(booking, position, row, index))
+    return renumbered
+
+
+def _is_other_section_of_course(name: str, other: str) -> bool:
+    return name != other and name.rpartition(" ")[0] == other.rpartition(" ")[0] != ""
+
+
 def _is_one_class(rows: Sequence[ListRow], bookings: Sequence[TermBooking]) -> bool:
     """Return False for a CRN that several sections share, such as `TBA`, and for a class with other members now.
 
-    A booking records only the CRN of its first member, so `Regrouping` must see the rows of the others too.
+    `Regrouping` must see the rows of all its members, and gets their new names from `find_renumbered_members`.
     """
     new_names = {row.names for row in rows}
     old_names = {booking.names for booking in bookings}

@@ -114,7 +114,7 @@ def without_members(row: ListRow, members: Collection[Section], listed: Sequence
     sizes = tuple(origin.members[position] for position in positions if origin.members)
     seats = min(origin.seats, sum(seats for _, seats in sizes)) if sizes else origin.seats
     titles = other_titles(requirements)
-    if positions[0] > 0:  # the next member names the class, which has no id of that member
+    if positions[0] > 0:  # the next member names the class
         program, _, group = names[0].rpartition(" ") if requirements.group and " " in names[0] else (names[0], "", "")
         details = tuple(pair for pair in requirements.details if pair[0] == "instructor")
         if names[0] in titles:
@@ -127,7 +127,9 @@ def without_members(row: ListRow, members: Collection[Section], listed: Sequence
             transaction_id=derive_next_id(request.transaction_id), faculty_id=own.faculty_id, program=own.program
         )
         requirements = requirements._replace(group=own.requirements.group, details=own.requirements.details)
-        origin = origin._replace(name="", row_id="")
+        origin = origin._replace(name="")
+    row_id, *further_ids = map(origin.id_of_member, positions)
+    origin = origin._replace(row_id=row_id, further_ids=tuple(further_ids) if any(further_ids) else ())
     requirements = requirements._replace(seats=seats, also=names[1:], name=origin.name)
     request = request._replace(fit=with_other_titles(requirements, format_other_titles(requirements, titles)))
     return ListRow(row.index, request, names, origin._replace(members=sizes if names[1:] else ()))

@@ -4,7 +4,8 @@
 """
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Hashable, Iterable, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from itertools import chain, product
 from typing import Final, TypeAlias
 
@@ -40,6 +41,14 @@ class PairingPool:
         if not self._open_rows:
             return []
         return [booking for booking in bookings if booking not in self.paired]
+
+    @contextmanager
+    def without_rows(self, rows: Collection[ListRow]) -> Iterator[None]:
+        """Keep these rows open, whatever rules are applied in the meantime."""
+        open_rows = self._open_rows
+        self._open_rows = {row: None for row in open_rows if row not in rows}
+        yield
+        self._open_rows = {row: None for row in open_rows if row in rows or row in self._open_rows}
 
     def pair(self, row: ListRow, booking: TermBooking) -> None:
         row.booking = booking

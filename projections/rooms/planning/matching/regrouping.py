@@ -23,6 +23,7 @@ from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.requested_dates import is_single_date, week_numbering_calendar
 from projections.rooms.domain.series import Series
 from projections.rooms.planning.connected_groups import connected_groups
+from projections.rooms.planning.matching.contested_crns import find_renumbered_members
 from projections.rooms.planning.matching.list_row import ListRow, is_same_activity, room_kind
 from projections.rooms.planning.matching.meeting_edits import MeetingEdits, is_booked_by_date
 from projections.rooms.planning.matching.row_identity import RowIds, is_renamed
@@ -69,6 +70,7 @@ class Regrouping:
             for seq in row.booking.origin.replaces if row.booking else ():
                 self._continued[seq].update(sections_of(row))
         self._sections: dict[_Item, list[Section]] = {}
+        self._renumbered = set[TermBooking]()
         self._partners: dict[_Item, _Item] = {}
         self._links = defaultdict[ListRow, dict[TermBooking, None]](dict)
         self._linked = defaultdict[_Item, set[Section]](set)
@@ -81,6 +83,7 @@ class Regrouping:
         Shared meetings are the best evidence, so rows at entirely new times get only the bookings that remain.
         """
         self._identify_sections(rows, bookings)
+        bookings = self._follow_renumbered_members(rows, bookings)
         groups = defaultdict[Section, tuple[list[ListRow], list[TermBooking]]](lambda: ([], []))
         for row in rows:
             for section in self._sections[row]:
@@ -121,12 +124,29 @@ class Regrouping:
                 if section in self._listed or not (is_unrecorded or section[0] in self._faculty_ids):
                     continue
                 successors[section].update(self._transferred_sections(booking, position, by_name[section[1]]))
-                if position == 0:  # a class records only its first member's id
+                if position == 0:
                     successors[section].update(_renamed_sections(booking, by_id.get(booking.origin.row_id, [])))
         new_names = {section: min(found) for section, found in successors.items() if len(found) == 1}
         for booking in bookings:
             self._sections[booking] = [new_names.get(section, section) for section in sections_of(booking)]
         self._sections |= {row.booking: self._sections[row] for row in rows if row.booking}
+
+    def _follow_renumbered_members(self, rows: Sequence[ListRow], bookings: Sequence[TermBooking]) -> list[TermBooking]:
+        """Name members after the rows with their CRNs. Return the bookings without those that lost all their names."""
+        paired = {row.booking for row in rows}
+        taken = set[Section]()
+        for member in find_renumbered_members(rows, [booking for booking in bookings if booking not in paired]):
+            section = self._sections[member.row][member.row_position]
+            self._sections[member.booking][member.position] = section
+            self._renumbered.add(member.booking)
+            taken.add(section)
+        listed_ids = {row.origin.row_id for row in rows}
+
+        def has_left(booking: TermBooking) -> bool:
+            has_unlisted_id = bool(booking.origin.row_id) and booking.origin.row_id not in listed_ids
+            return has_unlisted_id and booking not in self._renumbered and taken.issuperset(self._sections[booking])
+
+        return [booking for booking in bookings if booking in paired or not has_left(booking)]
 
     def _transferred_sections(self, booking: TermBooking, position: int, rows: Iterable[ListRow]) -> Iterator[Section]:
         """Yield the sections of these rows that have one of a booking's names, in another faculty."""
@@ -228,6 +248,9 @@ class Regrouping:
         # A cross-listed class changes its faculty with its first member, even if the list lacks the former faculty.
         is_transferred = first.names == booking.names and first.request.faculty_id != booking.request.faculty_id
         is_same_class = is_transferred or self._sections[first] == self._sections[booking]
+        if booking in self._renumbered:  # an amendment can rename only the first member
+            has_same_further_names = first.names[1:] == booking.names[1:]
+            may_amend = may_amend and len(rows) == 1 and is_same_class and has_same_further_names
         if may_amend and len(rows) == 1 and is_same_class:
             # The usual case: one row has changed, say its hours.
             first.booking = booking

@@ -101,6 +101,7 @@ class RowMerger(RowDifferences):
             details=tuple(sorted(details.items())),
             accounts=new.accounts if ACCOUNTS in fields else old.accounts,
             row_id=new.row_id or old.row_id,
+            further_ids=new.further_ids or old.further_ids,
             replaces=old.replaces,
             is_beside_classes=new.is_beside_classes or is_short_class,
             name=row.names[0] if SECTIONS in fields else old.name,

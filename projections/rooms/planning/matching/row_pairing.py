@@ -10,7 +10,7 @@ from projections.rooms.domain.origin import MEANS_WEEKS
 from projections.rooms.planning.matching.changed_meanings import (
     have_same_hours,
 )
-from projections.rooms.planning.matching.contested_crns import find_contested_crns
+from projections.rooms.planning.matching.contested_crns import find_contested_crns, find_renumbered_members
 from projections.rooms.planning.matching.list_row import ListRow, is_same_activity, room_kind, section_key
 from projections.rooms.planning.matching.misread_rows import (
     pair_exams_without_dates,
@@ -122,6 +122,13 @@ class RowPairing:
         pool = self._pool
         self._pair_unchanged_by_crn()
         self._pair_contested_crns()
+        # A renumbered cross-listed class can equal the one whose numbers it has taken. `Regrouping` follows its CRNs.
+        members = find_renumbered_members(pool.open_rows(), pool.open_bookings(self._active))
+        with pool.without_rows({member.row for member in members}):
+            self._pair_unchanged_by_name()
+
+    def _pair_unchanged_by_name(self) -> None:
+        pool = self._pool
         pool.pair_first_matches(self._active, _request_key, self._is_unchanged)
         # An amended booking still has the transaction id that was derived from its first row.
         pool.pair_first_matches(self._active, weekly_key, self._is_unchanged)
