@@ -33,10 +33,10 @@ class Reply(NamedTuple):
 class PublicSite:
     """The pages, called in this process by a visitor who has not signed in."""
 
-    def __init__(self, campus, directory, *, is_public=True, university=""):
+    def __init__(self, campus, directory, *, is_public=True, university="", term=TERM):
         config = single_host_config(directory, cluster_id="campus", faculties=2)
         web = WebConfig(public_timetable=is_public, university=university)
-        config = replace(config, term=TERM, security="none", web=web)
+        config = replace(config, term=term, security="none", web=web)
         self.campus, self.follower, self.people = campus, LogFollower(config), UserSessions(config, directory)
         # `send` applies the campus's events itself. Calendars are refused until a log has been read.
         self.follower._has_caught_up = True
