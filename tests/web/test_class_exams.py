@@ -2,14 +2,19 @@
 
 import pytest
 
+from ops.services.calendars.class_bookings import course_booking_numbers, section_booking_numbers
 from ops.services.calendars.section_lists import means_all_sections, parse_section_list
+from projections.rooms.domain.attribution import PROXY, Attribution
 from tests.unit.rooms.planning.office import day
+from tests.unit.rooms.ruled_campus import NEXT_WEEK, TERM, RuledCampus, on, weekly
 from tests.web.imported_campus import opened_imported_campus
+from tests.web.student_campus import parse
 
 ROWS = "41872,Physics,01,25,Mo 10-12", "40355,Physics,02,25,Tu 10-12", "47719,Physics,03,25,We 10-12"
 RENUMBERED = "40355,Physics,01,25,Tu 10-12", "47719,Physics,02,25,We 10-12"
 KEYS = "Physics 01~T~1", "Physics 02~T~1", "Physics 03~T~1"
 EXAM_DAY = day(6, "Fr")
+EVA, LUIS = "eva@example.edu", "luis@example.edu"
 
 
 @pytest.fixture
@@ -61,6 +66,14 @@ def test_common_exams_reach_the_sections_that_they_list(campus):
     assert exam_hours(campus, "Physics 01", "Physics 02", "Physics 03") == expected
 
 
+def test_exam_in_the_search_links_to_its_class_or_else_to_the_course(campus):
+    campus.import_rows(*ROWS)
+    campus.import_exams(exam("Final", crn=40355), exam("ALL", hour=10))
+    results = parse(campus.get("/buscar", q="physics"))
+    assert results.link("Physics Final")["href"] == "/horario/semana?grupo=Physics+02~T~1"
+    assert results.link("Physics ALL")["href"] == "/horario/semana?programa=Physics"
+
+
 def test_section_whose_name_looks_like_a_list_keeps_its_exam(campus):
     campus.import_rows(*ROWS, "45000,Physics,1-2,25,Th 10-12")
     campus.import_exams(exam("1-2"))
@@ -102,3 +115,26 @@ def test_exam_booked_by_hand_stays_with_its_class(campus):
     campus.run(*request, f"{EXAM_DAY} 10-11", "--detail", f"class_booking={number}")
     campus.import_rows(*RENUMBERED)
     assert exam_hours(campus, *KEYS) == [[], [8], [10]]
+
+
+@pytest.mark.parametrize(("requester", "is_shown"), [(EVA, True), (LUIS, False)])
+def test_make_up_class_counts_only_if_its_owner_teaches_the_recorded_class(requester, is_shown):
+    campus = RuledCampus()
+    campus.book("first", weekly("MO 08:00-10:00", group="01", accounts=(EVA,)))
+    campus.book("second", weekly("TU 08:00-10:00", group="02", accounts=(EVA, LUIS)))
+    details = ("class_booking", str(campus.booking("first").number)), ("title", "Algebra 02")
+    campus.ask("make-up", on(NEXT_WEEK, details=details), by=Attribution(requester, PROXY, role="requester"))
+    campus.answer("make-up")
+    make_up = campus.booking("make-up")
+    assert make_up.confirmed_seq
+    assert (make_up.number in section_booking_numbers(campus.history, [TERM], f"Algebra 01~{TERM}~1")) == is_shown
+    assert make_up.number not in section_booking_numbers(campus.history, [TERM], f"Algebra 02~{TERM}~1")
+    assert (make_up.number in course_booking_numbers(campus.history, [TERM], "Algebra")) == is_shown
+
+
+def test_course_has_the_exams_that_record_its_classes(campus):
+    campus.import_rows(*ROWS)
+    number = campus.booking("Physics", day(1, "We")).number
+    campus.run("request", "--faculty", 1, "Oral", 1, 0, "--when", f"{EXAM_DAY} 8-9", "--class", number)
+    assert campus.booking("Oral", EXAM_DAY).number in course_booking_numbers(campus.campus.history, ["T"], "Physics")
+    assert exam_hours(campus, *KEYS) == [[], [], [8]]

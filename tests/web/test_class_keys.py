@@ -32,6 +32,13 @@ def test_namesakes_of_two_faculties_have_their_own_keys(campus):
     assert campus.week_of("Physics 01") == ["Mo 8", "Fr 14"]
 
 
+def test_whole_name_leads_to_its_key_unless_it_has_namesakes(campus):
+    campus.import_rows(TUESDAY)
+    assert campus.get("/buscar", de="physics 01").location == "/horario/semana?grupo=Physics+01~T~1"
+    campus.import_rows(",Physics,01,25,Fr 14-16", faculty=2)
+    assert campus.get("/buscar", de="physics 01").text.count("add-class") == 2
+
+
 def test_namesakes_of_one_list_differ_in_their_crns(campus):
     campus.import_rows("11,Topics,25,Mo 8-10", "12,Topics,25,Tu 8-10", header="CRN,Course,Students,Hours\n")
     assert [campus.week_of(key) for key in campus.offered_keys("topics")] == [["Mo 8"], ["Tu 8"]]

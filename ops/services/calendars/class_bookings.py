@@ -3,8 +3,8 @@
 from collections.abc import Collection, Iterable, Iterator, Sequence
 
 from ops.services.calendars.class_chains import ClassChain, TermChains, is_short_booking, members_of, term_chains
-from ops.services.calendars.class_exams import find_exams, is_exam_in
-from ops.services.calendars.class_keys import PublishedClass, classes_of_booking, find_class_by_key
+from ops.services.calendars.class_exams import find_examined_classes, find_exams
+from ops.services.calendars.class_keys import PublishedClass, class_of_member, classes_of_booking, find_class_by_key
 from ops.services.calendars.published_bookings import is_announcement, shown_versions
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.periods import ALWAYS, Times
@@ -26,11 +26,11 @@ def section_booking_numbers(history: RequestHistory, terms: Collection[str], add
     for term, exam_terms in _terms_with_classes(history, terms):
         if found is not None and found.term != term:
             continue
-        chains = term_chains(history, term)
         own = _bookings_named(history, term, address) if found is None else found.chain.bookings
         numbers |= _numbers_ever_listed(own)
         if not (own := _in_timetable(history, own)):
             continue
+        chains = term_chains(history, term)
         for chain in _classes_named(chains, own, address) if found is None else [found.chain]:
             numbers |= _numbers_ever_listed(find_exams(chains, chain, exam_terms))
             numbers |= make_up_numbers(history, chain.bookings)
@@ -60,21 +60,40 @@ def classes_in_address(history: RequestHistory, address: str, numbers: Iterable[
 
 def is_exam(history: RequestHistory, booking: Booking) -> bool:
     """Return whether staff made a booking for the students of a class. A short course of its own is no exam."""
-    if booking.owner:
-        return False
-    if booking.requirements.class_booking:
-        return True
+    return not booking.owner and bool(booking.requirements.class_booking or _examined_classes(history, booking))
+
+
+def _examined_classes(history: RequestHistory, booking: Booking) -> set[ClassChain]:
     terms = _terms_with_classes(history, [booking.term.name]) if is_short_booking(booking) else ()
-    return any(is_exam_in(term_chains(history, term), booking) for term, _ in terms)
+    return set().union(*(find_examined_classes(term_chains(history, term), booking) for term, _ in terms))
+
+
+def find_class_key(history: RequestHistory, booking: Booking) -> str | None:
+    """Return the key of a booking's own class, or of an exam's class. An exam of several classes has none."""
+    if not is_exam(history, booking):
+        members = members_of(booking)[:1]
+    elif (class_booking := history.find_booking(booking.requirements.class_booking or None)) is not None:
+        members = members_of(class_booking)[:1]
+    else:
+        members = [chain.members[0] for chain in _examined_classes(history, booking)]
+    found = class_of_member(history, members[0]) if len(members) == 1 else None
+    return None if found is None else found.key
 
 
 def course_booking_numbers(history: RequestHistory, terms: Collection[str], course: str) -> set[int]:
-    """Return the bookings of all sections of a course in `terms`, and their make-up classes."""
+    """Return the bookings of all sections of a course in `terms`, with their exams and make-up classes."""
     numbers = set[int]()
     for term in terms:
         numbers |= program_requests(history, term, course)
-    classes = _in_timetable(history, list(map(history.booking_by_number, numbers)))
-    return numbers | make_up_numbers(history, classes)
+    bookings = list(map(history.booking_by_number, numbers))
+    # An exam or a make-up class may have any name, and may record a booking that an import has replaced since.
+    listed = _numbers_ever_listed(bookings)
+    for term in terms:
+        for linked in history.bookings_for_class(term, listed):
+            class_booking = history.booking_by_number(linked.requirements.class_booking)
+            if linked.confirmed_seq and (not linked.owner or _is_make_up_for(history, linked, class_booking)):
+                numbers.add(linked.number)
+    return numbers | make_up_numbers(history, _in_timetable(history, bookings))
 
 
 def _terms_with_classes(history: RequestHistory, terms: Collection[str]) -> Iterator[tuple[str, list[str]]]:

@@ -10,10 +10,10 @@ A new member continues the first of these:
 """
 
 import threading
-from collections.abc import Hashable, Iterable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from projections.rooms.domain.booking_kinds import is_short_event
 from projections.rooms.domain.requirements import section_name
@@ -81,6 +81,12 @@ class ClassChain:
 
     members: Sequence[ClassMember]
 
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, ClassChain) and self.members[0].id == other.members[0].id
+
+    def __hash__(self) -> int:
+        return hash(self.members[0].id)
+
     @property
     def bookings(self) -> list[Booking]:
         return list({member.booking.number: member.booking for member in self.members}.values())
@@ -125,6 +131,15 @@ class TermChains:
         self._first_members: dict[_MemberId, _MemberId] = {}
         self._namesakes_by_first_member: dict[str, dict[_MemberId, list[ClassMember]]] = {}
         self._chains: dict[_MemberId, ClassChain] = {}
+        self._indexes: dict[Hashable, Any] = {}
+
+    def index[Index](self, index_class: Callable[..., Index], *arguments: Hashable) -> Index:
+        """Return `index_class(self, *arguments)`, which is built once and discarded with these classes."""
+        key = index_class, *arguments
+        if key not in self._indexes:
+            self._indexes[key] = index_class(self, *arguments)
+        index: Index = self._indexes[key]
+        return index
 
     def chain_of(self, member: ClassMember) -> ClassChain:
         first = self._first_member(member)

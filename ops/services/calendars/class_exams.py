@@ -2,7 +2,6 @@
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator
-from functools import lru_cache
 
 from ops.services.calendars.class_chains import ClassChain, ClassMember, TermChains, is_short_booking, members_of
 from ops.services.calendars.published_bookings import was_shown
@@ -19,7 +18,7 @@ def find_exams(chains: TermChains, chain: ClassChain, terms: Collection[str]) ->
     linked = (exam for term in terms for exam in chains.history.bookings_for_class(term, numbers))
     exams = {exam.number: exam for exam in linked if not exam.owner}
     for course in courses:
-        sections = _course_sections(chains, course)
+        sections = chains.index(_CourseSections, course)
         for term in terms:
             for exam, classes in sections.exams_in(term):
                 if exam.number not in numbers and chain in classes:
@@ -27,13 +26,13 @@ def find_exams(chains: TermChains, chain: ClassChain, terms: Collection[str]) ->
     return list(exams.values())
 
 
-def is_exam_in(chains: TermChains, booking: Booking) -> bool:
-    """Return whether a short booking is for the students of another of these classes."""
+def find_examined_classes(chains: TermChains, booking: Booking) -> set[ClassChain]:
+    """Return the classes whose students attend a short booking. Other short bookings are left out."""
+    classes = set[ClassChain]()
     for course in _course_names(booking):
-        sections = _course_sections(chains, course)
-        if any(map(sections.is_regular, sections.classes_of_exam(booking))):
-            return True
-    return False
+        sections = chains.index(_CourseSections, course)
+        classes |= sections.regular & sections.classes_of_exam(booking)
+    return classes
 
 
 def _course_names(booking: Booking) -> set[str]:
@@ -43,18 +42,22 @@ def _course_names(booking: Booking) -> set[str]:
 
 
 class _CourseSections:
-    """The classes of one course, indexed by what an exam can have in common with them."""
+    """The classes of one course, indexed by what an exam can have in common with them.
+
+    `regular` has those that last more than a few weeks, and so are no exams themselves.
+    """
 
     def __init__(self, chains: TermChains, course: str) -> None:
         self._chains = chains
         self._course = course
         self._exams: dict[str, list[tuple[Booking, set[ClassChain]]]] = {}
+        self._regular_namesakes: dict[str, list[ClassMember]] = {}
         bookings = [each for each in chains.history.candidates_by_name(chains.term, [course]) if self._has_course(each)]
         self._classes = chains.chains_of(
             member for booking in filter(self._is_shown, bookings) for member in members_of(booking)
         )
         shown = {chain: self._shown_part(chain) for chain in self._classes}
-        self._regular = {chain for chain in self._classes if not shown[chain].is_short}
+        self.regular = {chain for chain in self._classes if not shown[chain].is_short}
         self._ended = {chain for chain in self._classes if shown[chain].has_ended}
         self._by_crn = defaultdict[str, set[ClassChain]](set)
         self._by_name = defaultdict[str, set[ClassChain]](set)
@@ -63,12 +66,12 @@ class _CourseSections:
         for chain in self._classes:
             for member in shown[chain].members:
                 self._by_faculty[member.faculty_id].add(chain)
-                if member.crn and chain in self._regular:
+                if member.crn and chain in self.regular:
                     self._by_crn[member.crn].add(chain)
             for member in shown[chain].current_members:
                 for name in member.names:
                     self._by_name[name_key(name)].add(chain)
-                if chain in self._regular:
+                if chain in self.regular:
                     faculties_by_name[member.name].add(member.faculty_id)
         # Faculties may share a course's sections, but then no two of those have the same name.
         self._has_unrelated_namesakes = any(len(faculty_ids) > 1 for faculty_ids in faculties_by_name.values())
@@ -82,9 +85,6 @@ class _CourseSections:
 
     def _shown_part(self, chain: ClassChain) -> ClassChain:
         return ClassChain([member for member in chain.members if self._is_shown(member.booking)])
-
-    def is_regular(self, chain: ClassChain) -> bool:
-        return chain in self._regular
 
     def exams_in(self, term: str) -> list[tuple[Booking, set[ClassChain]]]:
         """Return the bookings that may be the course's exams and record no class, each with its classes."""
@@ -110,7 +110,7 @@ class _CourseSections:
             section = self._section_in(name, exam)
             named = self._classes_named(name, exam) if section else set()
             # A section may really be called `1-3` or `ALL`.
-            is_literal = not section or not self._regular.isdisjoint(named)
+            is_literal = not section or not self.regular.isdisjoint(named)
             if section and not is_literal and means_all_sections(section):
                 classes.update(self._classes)
             elif section and not is_literal and len(listed := parse_section_list(section)) > 1:
@@ -120,7 +120,7 @@ class _CourseSections:
             else:
                 classes.update(self._classes if section == "" else named)
         own_faculty = self._by_faculty.get(exam.faculty_id, set())
-        if self._has_unrelated_namesakes and not self._regular.isdisjoint(own_faculty):
+        if self._has_unrelated_namesakes and not self.regular.isdisjoint(own_faculty):
             return classes & own_faculty
         return classes
 
@@ -140,16 +140,14 @@ class _CourseSections:
         if not exam.booking.requirements.has_list_row:
             classes = set(self._chains.chains_of(self._members_named_then(name, exam))) or classes
         # A section that was dropped may have left its number to another one.
-        is_name_taken = any(chain in self._regular and chain not in self._ended for chain in classes)
+        is_name_taken = any(chain in self.regular and chain not in self._ended for chain in classes)
         return classes - self._ended if is_name_taken else classes
 
     def _members_named_then(self, name: str, exam: ClassMember) -> Iterator[ClassMember]:
-        for member in self._chains.members_named(name):
+        if name not in self._regular_namesakes:  # a series of single dates would otherwise search itself for each
+            namesakes = self._chains.members_named(name)
+            self._regular_namesakes[name] = [each for each in namesakes if self._chains.chain_of(each) in self.regular]
+        for member in self._regular_namesakes[name]:
             is_earlier = member.booking.number < exam.booking.number
             if is_earlier and name in member.at(exam.booking.number).names and self._is_shown(member.booking):
                 yield member
-
-
-@lru_cache(maxsize=256)
-def _course_sections(chains: TermChains, course: str) -> _CourseSections:
-    return _CourseSections(chains, course)

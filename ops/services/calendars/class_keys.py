@@ -7,7 +7,6 @@ An address may also have a bare name, which selects every class that has it.
 
 import re
 from collections.abc import Iterator
-from functools import lru_cache
 from typing import Final, NamedTuple
 
 from ops.services.calendars.class_chains import ClassChain, ClassMember, TermChains, members_of, term_chains
@@ -57,7 +56,7 @@ def class_of_member(history: RequestHistory, member: ClassMember) -> PublishedCl
     if not history.is_published(term):
         return None
     chains = term_chains(history, term)
-    return _term_keys(chains).describe(chains.chain_of(member))
+    return chains.index(_TermKeys).describe(chains.chain_of(member))
 
 
 def find_class_by_key(history: RequestHistory, address: str) -> PublishedClass | None:
@@ -68,7 +67,7 @@ def find_class_by_key(history: RequestHistory, address: str) -> PublishedClass |
     for term in history.terms:  # both names may contain the separator
         name = match["name_and_term"].removesuffix(f"~{term}")
         if name != match["name_and_term"] and history.is_published(term):
-            keys = _term_keys(term_chains(history, term))
+            keys = term_chains(history, term).index(_TermKeys)
             if ordinal <= len(chains := list(keys.ordinals(name))):
                 return keys.describe(chains[ordinal - 1])
     return None
@@ -80,12 +79,6 @@ def name_in_address(history: RequestHistory, address: str) -> str:
         return found.name
     match = _KEY.fullmatch(address)
     return address if match is None else match["name_and_term"].rpartition("~")[0] or address
-
-
-def address_of_booking(history: RequestHistory, booking: Booking) -> str:
-    """Return the key of a booking's own class. A draft, which only staff can open, has only the name."""
-    classes = classes_of_booking(history, booking)
-    return classes[0].key if classes else booking.name
 
 
 class _TermKeys:
@@ -136,8 +129,3 @@ def _recency(version: ClassMember) -> tuple[bool, int, int]:
     booking = version.booking
     final = booking.at(booking.term.last_seq or booking.history.seq)
     return final.state == CONFIRMED, booking.number, booking.seq
-
-
-@lru_cache(maxsize=8)
-def _term_keys(chains: TermChains) -> _TermKeys:
-    return _TermKeys(chains)

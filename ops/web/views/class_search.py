@@ -5,8 +5,8 @@ from datetime import date, timedelta
 from functools import partial
 from typing import Final, NamedTuple
 
-from ops.services.calendars.class_bookings import is_exam, make_up_numbers, open_announcements
-from ops.services.calendars.class_keys import PublishedClass, address_of_booking, classes_of_booking
+from ops.services.calendars.class_bookings import find_class_key, is_exam, make_up_numbers, open_announcements
+from ops.services.calendars.class_keys import PublishedClass, classes_of_booking
 from ops.text.dates import date_in_words, meetings_in_words
 from ops.text.meeting_notes import change_in_words
 from ops.text.meeting_times import time_range_in_words
@@ -96,7 +96,8 @@ def find_classes(
     for booking in bookings[:CLASSES_MAX]:
         found = cache.get(("class", context.cache_key, booking.number), partial(_describe_class, context, booking))
         found = found._replace(has_phrase=has_phrase(booking), is_exam=booking.number in exam_numbers)
-        if not found.is_exam:  # an exam comes with its class
+        # An exam comes with its class, and a dropped section may have the name of the one that a student wants.
+        if not found.is_exam and booking.state != RELEASED:
             found = found._replace(classes=_classes_to_add(history, booking, text))
         # A booking whose meetings were all cancelled matters only while people may still go to one.
         if not booking.is_restorable or (found.day is not None and found.day >= context.today):
@@ -244,8 +245,7 @@ def _class_url(context: ScheduleContext, booking: Booking) -> str:
         return request_url(booking.number)
     if booking.owner:
         return ""
-    history = context.terms.history
-    is_for_course = booking.name == booking.program and is_exam(history, booking)
-    subject = {PROGRAM: booking.name} if is_for_course else {SECTION: address_of_booking(history, booking)}
+    key = find_class_key(context.terms.history, booking)
+    subject = {PROGRAM: booking.program} if key is None else {SECTION: key}
     term = context.term_parameter if booking.term.name == context.term else ""
     return url_with_query(audience.week_path, {"periodo": term, **subject})

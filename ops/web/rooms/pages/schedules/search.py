@@ -107,7 +107,9 @@ def _find_results(
     exact = [subject for subject in matches if fold_for_search(subject.name) == fold_for_search(text)]
     is_class_name = any(found_class.has_phrase for found_class in classes)
     if (exact or len(matches) == 1) and (wants_schedule or not is_class_name):
-        return SearchResults(schedule_url((exact or matches)[0]))
+        subjects_by_key = _with_class_keys((exact or matches)[0], classes, context.term)
+        if len(subjects_by_key) == 1:  # otherwise the reader must choose between namesakes
+            return SearchResults(schedule_url(subjects_by_key.pop()))
     former_names = _find_former_names(history, context, text)
     whole_names = [name for name in former_names if search_key(name) == wanted]
     if len(whole_names) == 1 and not matches and (wants_schedule or not is_class_name):
@@ -120,6 +122,13 @@ def _find_results(
     schedules = [subject for subject in dict.fromkeys(found) if subject.kind != SECTION]
     links = [(subject, schedule_url(subject)) for subject in schedules[:SCHEDULES_MAX]]
     return SearchResults("", classes, omitted, links, len(schedules) - len(links))
+
+
+def _with_class_keys(subject: Subject, results: Sequence[FoundClass], term: str) -> set[Subject]:
+    """Replace a section's name with the key of each class that has it. A draft's classes have no keys."""
+    classes = [each for found in results for each in found.classes] if subject.kind == SECTION else []
+    keys = {each.key for each in classes if each.name == subject.name and each.term == term}
+    return {Subject(SECTION, key) for key in keys} or {subject}
 
 
 def _candidate_subjects(history: RequestHistory, context: ScheduleContext, text: str) -> list[Subject]:
