@@ -215,7 +215,7 @@ def test_saved_addresses_of_a_class_follow_the_calendar(site):
     assert {link["href"] for link in results.find_all("#classes a")} == {"/horario/semana?grupo=Algebra+A"}
     week = public_page(site, NOVEMBER, "/semana", grupo="Algebra A", periodo=FALL, fecha="2026-10-01")
     assert week.link("This week")["href"] == "/horario/semana?grupo=Algebra+A"
-    assert week.link("Download")["href"] == "/horario/semana.ics?grupo=Algebra+A"
+    assert week.link("Download")["href"] == "/horario/semana.ics?grupo=Algebra+A&completo=si"
     assert public_page(site, NOVEMBER, "/buscar", q="Oak").url.endswith("/horario/semana?aula=Oak")
     assert public_page(site, NOVEMBER).find(".entry a", "Choir")["href"] == "/horario/semana?programa=Choir"
 
