@@ -22,6 +22,7 @@ from tests.replay.dict_orders import name_of_attribute
 
 AMENDMENT_FIELDS = set(Amendment._fields) - {"faculty_id", "transaction_id"}
 _AMENDED_FIELDS = "cancelled", "earlier_seats", "series"
+_INHERITED_SERIES_PARTS = "[0][0]", "[1][0]", "[2][0]", "[3]"
 _AMENDMENT_ACTIONS = "cancels", "restores", "unplaced"
 _COMMAND_TYPES = *get_args(Command), *get_args(DirectoryChange)
 _PLANNED_EXAM = "an exam in its planned rooms"
@@ -42,12 +43,15 @@ REQUIRED = {
 } - {"DirectoryActivated 1"}  # only the stored logs have it
 CONSTANTS = {
     **dict.fromkeys(
-        (f"{event}: Requirements.{name}" for event in ("Reserved", "Denied") for name in _AMENDED_FIELDS),
-        "only an amendment sets it",
+        (f"{event}: Requirements.earlier_seats" for event in ("Reserved", "Denied")), "only an amendment sets it"
     ),
     **dict.fromkeys(
         (f"command: Requirements.{name}" for name in (*_AMENDED_FIELDS, "schedule", "name")),
         "a request's message has no such field",
+    ),
+    **dict.fromkeys(
+        (f"{event}: Requirements.series{part}" for event in ("Reserved", "Denied") for part in _INHERITED_SERIES_PARTS),
+        "a series that inherits cancellations always has the same four parts, of which the last is a flag",
     ),
     "command: FormatLevelRaised.level": "no command raises a log to an older level",
     "command: TimeZoneChosen.previous": "the primary sets it",

@@ -62,6 +62,7 @@ UNORDERED = {
     "SessionTable._keys_by_scope",
     "SessionTable._results_by_key",
     "SimilarNameIndex._names_by_key",
+    "Term.cancelled_without_room",
     "Term.closures",
     "Term.long_ids",
     "Term.past",

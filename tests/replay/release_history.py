@@ -2,6 +2,7 @@
 
 from collections import Counter
 from datetime import date, timedelta
+from functools import partial
 from random import Random
 
 from projections.rooms.commands import (
@@ -23,6 +24,7 @@ from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.columns import CONFIRMED, RELEASED
 from tests.property.bookings.campus import OPERATOR, Campus, to_hours
 from tests.property.bookings.histories import reporting_operations
+from tests.replay.denied_class_history import add_denied_class_history
 from tests.replay.probes import Probe
 
 TERM = "releases"
@@ -57,7 +59,7 @@ class ReleaseHistory:
         return reporting_operations(f"releases with seed {self.seed}", self.log)
 
     def step(self):
-        """The first step is that of an old cluster, and the second finishes its upgrade."""
+        """The first step is that of an old cluster, and the second finishes its upgrade and uses the new level."""
         self._step_count += 1
         if self._step_count == 1:
             for weekday in range(len(OLD_RELEASES)):
@@ -69,6 +71,7 @@ class ReleaseHistory:
             for command in self._reinstatements():
                 self._send("reinstate", command)
             assert self.succeeded["reinstate"] == 1, "of the old releases, only the import's can be reversed"
+            add_denied_class_history(partial(self._send, "denied class"), lambda: self.campus.history)
         else:
             kind = KINDS[(self._step_count - 3) % len(KINDS)]
             if (command := getattr(self, f"_{kind}")()) is not None:

@@ -71,6 +71,17 @@ def test_stored_series_keeps_its_restored_meeting() -> None:
     assert [meeting.day for meeting in series.restored_meetings] == [date(2029, 2, 23)]
 
 
+def test_stored_denial_passes_its_cancellations_on() -> None:
+    with open_stored_log("rooms-denied-classes") as log:
+        history = RequestHistory.of(log.batches())
+    cancelled_days = {}
+    for name in ("first denial", "second denial", "placed"):
+        [booking] = history.bookings_with_id(name)
+        series = Series.of(booking.requirements, booking.calendar)
+        cancelled_days[name] = [meeting.day.day for meeting in series.cancelled_meetings]
+    assert cancelled_days == {"first denial": [10, 11], "second denial": [11, 12], "placed": [11, 12]}
+
+
 def test_no_export_or_summary_has_the_hash_of_a_secret() -> None:
     exporter = EventExporter()
     with open_stored_log("rooms-people") as log:

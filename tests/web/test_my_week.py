@@ -339,6 +339,70 @@ def test_large_text_keeps_the_time_apart_from_the_name(site, course, visit, widt
     assert gap >= 12
 
 
+@pytest.mark.parametrize("placed_by", ["import", "offer"])
+def test_a_meeting_without_a_room_is_cancelled_and_stays_so_when_its_class_is_placed(site, course, visit, placed_by):
+    name, account = f"Crowded {course.room}", f"crowded-{course.account}"
+    path = site.cluster.directory / "crowded.csv"
+
+    def import_class(students, code):
+        path.write_text(
+            f"Faculty,Course,Hours,Features,Accounts,Students\n1,{name},We 8-9,{course.room},{account},{students}"
+        )
+        return site.run("import", path, "--term", TERM, "--yes", "--force", code=code)
+
+    def entries(day):
+        lecturer.goto(f"/mi-semana?fecha={day}")
+        return lecturer.text(f"#day-{day}"), students_week(site, name, day).text(".entry")
+
+    import_class(20, code=1)
+    lecturer = linked_requester(site, account)
+    restored_url = cancel_meeting(lecturer, "2026-09-02")
+    page = visit.show(lecturer)
+    page.goto(f"{site.url}/mi-semana")
+    press(page, "Next meeting", "link")
+    page.get_by_text("Cancel…").click()
+    press(page, "Cancel this meeting")
+    expect(page.get_by_role("link", name="Ask for a replacement")).to_be_visible()
+    assert all("Cancelled" in text for text in (*entries("2026-08-26"), *entries("2026-09-02")))
+
+    coordinator = ProxyClient(site, COORDINATOR, restored_url)
+    coordinator.click(coordinator.find("#meeting button"))
+    coordinator.submit()
+    assert all("No room" in text for text in entries("2026-09-02"))
+    import_class(25, code=1)
+    assert all("Cancelled" in text for text in entries("2026-08-26"))
+
+    [rival] = site.rows("allocations", "--program", course.name)
+    site.run("release", rival["transaction_id"], "--faculty", 1, "--reason", "Online")
+    if placed_by == "offer":
+        open_next_meeting(lecturer)
+        coordinator.goto(lecturer.url)
+        coordinator.click(coordinator.find_all("#remedies button")[0])
+        coordinator.submit()
+    import_class(25, code=0)
+    import_class(30, code=0)
+    assert all("Cancelled" in text for text in entries("2026-08-26"))
+    assert all(course.room in text and "Cancelled" not in text for text in entries("2026-09-02"))
+    assert site.rows("room", "week", course.room, "--on", "2026-08-26") == []
+    site.run("audit", "check")
+
+
+def test_a_meeting_that_was_moved_and_then_cancelled_is_offered_one_replacement(site, course, visit):
+    lecturer = linked_requester(site, course.account)
+    open_next_meeting(lecturer)
+    original_url = lecturer.url
+    new_time = "/horario?vista=1&dia=2026-08-27&desde=10:00&hasta=11:00&"
+    ProxyClient(site, COORDINATOR, original_url.replace("?", new_time)).submit()
+    cancel_meeting(lecturer, "2026-08-27")
+    page = visit.show(lecturer)
+    expect(page.locator("#meeting")).to_contain_text("This meeting was cancelled")
+    expect(page.get_by_role("link", name="Ask for a replacement")).to_be_visible()
+    ask_for_replacement(lecturer, course.room)
+    for url in (page.url, original_url):
+        lecturer.goto(url)
+        assert lecturer.count("#replacement") == 1
+
+
 def test_a_cancelled_meeting_survives_later_imports_and_a_colleagues_departure_stays_private(site, course, lecturer):
     open_next_meeting(lecturer)
     lecturer.click("Cancel this meeting")

@@ -2,10 +2,8 @@
 
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import replace
 from typing import NamedTuple
 
-from ops.services.bookings.book import NewBooking
 from ops.services.calendars.class_bookings import is_exam
 from ops.services.calendars.class_chains import members_of, term_chains
 from projections.rooms.domain.booking_kinds import is_short_event
@@ -28,11 +26,6 @@ class ClassChoice(NamedTuple):
     group: str | None = None
     also: tuple[str, ...] = ()
     number: int | None = None
-
-    def apply_to(self, event: NewBooking) -> NewBooking:
-        """Return an event as a booking of this class. Its title remains a detail, as in an imported exam."""
-        fields = replace(event.fields, group=self.group, also=self.also, class_booking=self.number)
-        return replace(event, program=self.program, is_event=False, fields=fields)
 
 
 def list_classes(

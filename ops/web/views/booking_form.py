@@ -245,7 +245,11 @@ class BookingForm:
         )
         if self.taken_choice is not None:
             event = self.taken_choice.apply_to(event, self.meetings)
-        return event if self._class is None else self._class.apply_to(event)
+        if (chosen := self._class) is None:
+            return event
+        # The title remains a detail, as in an imported exam.
+        fields = replace(event.fields, group=chosen.group, also=chosen.also, class_booking=chosen.number)
+        return replace(event, program=chosen.program, is_event=False, fields=fields)
 
     @property
     def class_number(self) -> str:

@@ -67,10 +67,7 @@ def _meeting_context(selected: SelectedMeeting, shows_all: bool, translate: Tran
     moved_to = next((actual for actual, original in moved.items() if selected.matches(original)), None)
     restorable = *cancelled, *editor.cancelled_meetings  # the latter have the original times of moved meetings
     former_meeting = moved[moved_to] if moved_to else next(filter(selected.matches, restorable), None)
-    shown_meeting, is_open = (
-        selected.meeting or former_meeting,
-        booking.reported_state == CONFIRMED or booking.is_restorable,
-    )
+    shown_meeting = selected.meeting or former_meeting
     week = {"periodo": booking.term.name, "fecha": str(day), "aula": selected.room_id}
     moved_url = moved_to and meeting_url(booking.number, moved_to.day, moved_to.start)
     return {
@@ -78,7 +75,7 @@ def _meeting_context(selected: SelectedMeeting, shows_all: bool, translate: Tran
         "date": date_in_words(day, translate, weekday=True),
         "former_meeting": former_meeting,
         "moved_to": moved_to and (meeting_in_words(moved_to, translate), moved_url),
-        "may_restore": is_open and bool(editor.base_command.actor),
+        "may_restore": selected.can_restore_meetings and bool(editor.base_command.actor),
         "people": editor.booking.requirements.seats_on(day),
         "is_past": shown_meeting is not None and has_ended(shown_meeting),
         "has_later": has_later,

@@ -23,6 +23,7 @@ from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import span_on_date
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.history.booking import Booking
+from projections.rooms.history.columns import CONFIRMED, DENIED
 from projections.rooms.queries.effects import booking_of
 from projections.rooms.queries.personal_bookings import PersonalBooking
 
@@ -60,6 +61,12 @@ class SelectedMeeting(NamedTuple):
         start = format_time_input(self.start)
         return {"solicitud": number, "fecha": str(self.day), "hora": start, "aula": self.room_id}
 
+    @property
+    def can_restore_meetings(self) -> bool:
+        if self.booking.state == DENIED:  # its coming meetings go to any request that replaces it
+            return not all(map(has_ended, self.editor.meetings))
+        return self.booking.reported_state == CONFIRMED or self.booking.is_restorable
+
     def matches(self, meeting: Occurrence) -> bool:
         return (meeting.day, meeting.start) == (self.day, self.start)
 
@@ -92,14 +99,16 @@ def selected_meeting(request: Request, follower: LogFollower, booking: Booking) 
     start = parse_minutes_or_none(params.get("hora", ""))
     if is_named and (day is None or start is None):
         raise HTTPException(400, translations_for(request)("meeting.bad_link"))
-    if not booking.confirmed_seq:
+    # A class without a room still meets. Staff come to its page to find it one, unless they look for a cancellation.
+    shows_denial = is_named or isinstance(booking, PersonalBooking) or bool(booking.revision_seqs)
+    if not (booking.confirmed_seq or (booking.state == DENIED and booking.hours and shows_denial)):
         return None
     editor = booking_editor_for(request, follower, booking)
     if editor.booking.calendar is None:
         return None
     if day is None or start is None:
         candidates = editor.meetings or editor.cancelled_meetings
-        if booking.ended_seq or not booking.hours or not candidates:
+        if (booking.ended_seq and booking.confirmed_seq) or not booking.hours or not candidates:
             return None
         if isinstance(booking, PersonalBooking):  # a lecturer may teach only some of the meetings
             candidates = list(filter(booking.is_own, candidates)) or candidates

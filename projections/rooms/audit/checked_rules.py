@@ -71,6 +71,14 @@ class CheckedRules:
         for rule, text in problems:
             self._report_violation(rule, f"{format_transaction(transaction)} {text}")
 
+    def check_denial(
+        self, event: RuledEvent, transaction: Transaction, before: CheckedBooking, after: CheckedBooking
+    ) -> None:
+        """Check a correction that cancels or restores meetings of a denied request."""
+        if event.stamp.role == "requester" and not self._may_instructor_change(event, before, after):
+            problem = "is changed by a requester, who may only cancel one future meeting of their own in an open term"
+            self._report_violation("request", f"{format_transaction(transaction)} {problem}")
+
     def _check_meetings(
         self, event: RuledEvent, before: CheckedBooking | None, after: CheckedBooking | None
     ) -> Iterator[str]:

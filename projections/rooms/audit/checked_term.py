@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
-from typing import Any
+from typing import Any, NamedTuple
 
 from projections.rooms.audit.checked_booking import CheckedBooking
 from projections.rooms.audit.checked_catalog import (
@@ -100,6 +100,14 @@ class _Allocations(dict[Transaction, CheckedAllocation]):
         return allocation
 
 
+class CheckedDenial(NamedTuple):
+    seq: int
+    request: Requirements
+
+    def booking(self) -> CheckedBooking:
+        return CheckedBooking(self.request.hours, self.request.weeks, 0, {}, set(), self.request)
+
+
 @dataclass(slots=True)
 class CheckedTerm:
     name: str
@@ -112,7 +120,9 @@ class CheckedTerm:
     held: _Allocations = field(default_factory=_Allocations)
     confirmed: _Allocations = field(default_factory=_Allocations)
     ended: set[Transaction] = field(default_factory=set)
-    denied: set[Transaction] = field(default_factory=set)
+    denied: dict[Transaction, CheckedDenial] = field(default_factory=dict)
+    cancelled_without_room: dict[int, int] = field(default_factory=dict)
+    """The times of each denial's cancelled meetings, by the event that denied it."""
     reinstatable: dict[Transaction, CheckedRelease] = field(default_factory=dict)
     """The bookings that imports have released before level 7, and since the term's rooms or dates last changed."""
     reversible: dict[Transaction, CheckedRelease] = field(default_factory=dict)
@@ -128,6 +138,13 @@ class CheckedTerm:
     def is_unused(self) -> bool:
         has_closures = self.closed or (self.dated is not None and self.dated.has_closures)
         return not (self.held or self.confirmed or self.ended or self.denied or has_closures)
+
+    def cancellations_inherited_by(self, request: Requirements) -> int:
+        """Return the times of the cancelled meetings of the denials that a request replaces."""
+        times = 0
+        for seq in filter(str.isdecimal, dict(request.origin).get("replaces", "").split()):
+            times |= self.cancelled_without_room.get(int(seq), 0)
+        return times
 
     def active_allocations(self) -> list[CheckedAllocation]:
         return [*self.held.values(), *self.confirmed.values()]

@@ -26,6 +26,7 @@ from projections.rooms.audit.checked_directory import CheckedDirectory
 from projections.rooms.audit.checked_rules import CheckedRules, RuledEvent
 from projections.rooms.audit.checked_term import (
     CheckedAllocation,
+    CheckedDenial,
     CheckedRelease,
     CheckedTerm,
     is_open_to,
@@ -200,6 +201,8 @@ class RoomsChecker:
                 self._report_violation("role", f"{entry.type} was caused by a requester in a term without rules")
             return
         before = {transaction: term.rules.copy_of(transaction) for transaction in transactions}
+        denied = _amended_denial(term, record) if type(record) is events.Corrected else None
+        old_denial = term.denied[denied] if denied else None
         self._apply(record, entry, batch)
         if entry.actor == events.SYSTEM_ACTOR:
             return  # an expiry
@@ -209,6 +212,9 @@ class RoomsChecker:
         event = RuledEvent(
             record, stamp, self._directory.is_coordinator(stamp, entry.actor), self._directory.format_level
         )
+        if denied and old_denial:
+            term.rules.check_denial(event, denied, old_denial.booking(), term.denied[denied].booking())
+            return
         for transaction, booking in before.items():
             term.rules.check(event, transaction, booking, term.rooms.labels)
 
@@ -259,6 +265,8 @@ class RoomsChecker:
                     self._report_violation("closure", problem)
                 if entry.version == 1 and term.dated is None:
                     self._apply_correction(record)
+                elif (denied := _amended_denial(term, record)) is not None:
+                    self._amend_denial(term, denied, record)
                 else:
                     self._apply_dated_correction(term, record, is_operator=events.is_operator(entry.actor))
                 self._remember_for_receipt(
@@ -294,6 +302,21 @@ class RoomsChecker:
                 self._report_violation(
                     "one-outcome", f"{format_transaction(transaction)} is dismissed but was not denied"
                 )
+
+    def _amend_denial(self, term: CheckedTerm, transaction: Transaction, correction: events.Corrected) -> None:
+        """Check that a correction only cancels or restores meetings of a denied request, and apply it."""
+        name, old = format_transaction(transaction), term.denied[transaction]
+        new = old._replace(request=events.Amended(*correction.amendments[0]).applied_to(old.request))
+        if self._directory.format_level < 7:
+            self._report_violation("activation", f"{name} is amended although it was denied, below format level 7")
+        planned_times = term.cancelled_without_room.get(old.seq, 0) | old.booking().times
+        fields = ("seats", "needs", "name", "details", "origin", "accounts")
+        has_new_values = any(getattr(old.request, field) != getattr(new.request, field) for field in fields)
+        has_other_parts = correction.changes or correction.amendments[1:] or correction.closed or correction.reopened
+        if has_new_values or has_other_parts or new.booking().times & ~planned_times:
+            self._report_violation("one-outcome", f"{name} was denied, but a correction does more than cancel meetings")
+        term.denied[transaction] = new
+        term.cancelled_without_room[old.seq] = planned_times & ~new.booking().times
 
     def _dated_occupancy(self, term: CheckedTerm) -> DatedOccupancy:
         if term.dated is None:
@@ -470,7 +493,9 @@ class RoomsChecker:
             if entry.version > 5:
                 self._check_dated_request(term, transaction, record)
             self._mark_ended(term, transaction)
-            term.denied.add(transaction)
+            denial = term.denied[transaction] = CheckedDenial(self.seq, events.recorded_requirements_of(record) or ANY)
+            if inherited := term.cancellations_inherited_by(denial.request):
+                term.cancelled_without_room[self.seq] = inherited & ~denial.booking().times
             self._remember_for_receipt(batch, ReceiptMatchKey("Denied", transaction))
         elif kind is events.Reinstated:
             self._apply_reinstatement(term, transaction, record, batch)
@@ -490,7 +515,8 @@ class RoomsChecker:
         self._has_dated_events = True
         if problem := date_rules.find_oversized_field(request):
             self._report_violation("limit", f"{format_transaction(transaction)} {problem}")
-        if problem := date_rules.find_date_problem(request, None if term.dated is None else term.dated.calendar):
+        calendar = None if term.dated is None else term.dated.calendar
+        if problem := date_rules.find_date_problem(request, calendar, term.cancellations_inherited_by(request)):
             self._report_violation("calendar", f"{format_transaction(transaction)} {problem}")
             if date_rules.find_malformed_dates(request):  # the remaining checks cannot use such dates
                 request = Requirements(hours=request.hours, weeks=request.weeks)
@@ -745,3 +771,11 @@ def _suits_headcount(allocation: CheckedAllocation, seats: list[int], is_partial
     if not (seats and people.isdecimal()):
         return False
     return sum(seats) - min(seats) < int(people) and (is_partial or int(people) <= sum(seats))
+
+
+def _amended_denial(term: CheckedTerm, correction: events.Corrected) -> Transaction | None:
+    """Return the denied request that a correction's first amendment names, if it names one."""
+    for faculty_id, request_id, *_ in correction.amendments[:1]:
+        if (transaction := (faculty_id, transaction_id_of(request_id))) in term.denied:
+            return transaction
+    return None

@@ -27,20 +27,24 @@ def find_oversized_field(request: Requirements) -> str | None:
     return None
 
 
-def find_date_problem(request: Requirements, term_calendar: CheckedCalendar | None) -> str | None:
+def find_date_problem(request: Requirements, term_calendar: CheckedCalendar | None, cancelled: int = 0) -> str | None:
     """Check a new request with `find_malformed_dates` and `find_misstated_days`."""
-    return _find_pattern_problem(request.hours, request.weeks, request[_DATE_FIELDS], term_calendar)
+    return _find_pattern_problem(request.hours, request.weeks, request[_DATE_FIELDS], term_calendar, cancelled)
 
 
 @lru_cache(maxsize=1_024)  # the sections of a term share few meeting patterns
 def _find_pattern_problem(
-    hours: tuple[int, ...], weeks: int, date_values: tuple[Any, ...], term_calendar: CheckedCalendar | None
+    hours: tuple[int, ...],
+    weeks: int,
+    date_values: tuple[Any, ...],
+    term_calendar: CheckedCalendar | None,
+    cancelled: int,
 ) -> str | None:
     date_fields = dict(zip(Requirements._fields[_DATE_FIELDS], date_values, strict=True))
     request = Requirements(hours=hours, weeks=weeks, **date_fields)
     if problem := find_malformed_dates(request):
         return problem
-    return find_misstated_days(CheckedBooking(hours, weeks, 0, {}, set(), request), term_calendar)
+    return find_misstated_days(CheckedBooking(hours, weeks, 0, {}, set(), request), term_calendar, cancelled)
 
 
 def find_malformed_dates(request: Requirements) -> str | None:
@@ -62,8 +66,11 @@ def find_malformed_dates(request: Requirements) -> str | None:
     return None
 
 
-def find_misstated_days(booking: CheckedBooking, term_calendar: CheckedCalendar | None) -> str | None:
-    """Check that a new booking meets exactly on the days that its request states."""
+def find_misstated_days(booking: CheckedBooking, term_calendar: CheckedCalendar | None, cancelled: int) -> str | None:
+    """Check that a new booking meets exactly on the days that its request states.
+
+    It may lack the meetings that overlap the times `cancelled`, which a denial that it replaces had cancelled.
+    """
     request = booking.request
     calendar = term_calendar or _senders_calendar(request)
     stated_first = request.first or request.since
@@ -81,6 +88,9 @@ def find_misstated_days(booking: CheckedBooking, term_calendar: CheckedCalendar 
         expected_times = 0 if listed_dates else expected_times & calendar.slot_mask_for_days(first, last)
         for meeting in listed_dates:
             expected_times |= calendar.meeting(*meeting)
+    if cancelled:
+        weekly = CheckedBooking(request.hours, request.weeks, 0, {}, set())
+        expected_times &= booking.times | ~weekly.meetings_overlapping(cancelled)
     return None if booking.times == expected_times else "has a schedule that differs from the days that it states"
 
 

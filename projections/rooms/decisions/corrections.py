@@ -224,7 +224,7 @@ class _CorrectionAttempt:
                 if step.move.to is not None:
                     self._take_room(free_rooms, step.move.to, step.move.times, step.section.fit.times)
         for section in requested_changes.sections.values():
-            if section.is_amended:
+            if section.is_amended and not section.is_denied:
                 self._apply_amendment(free_rooms, section)
         search = ReplacementSearch(self._catalog, free_rooms, requested_changes.steps, may_split=self._may_split_rooms)
         failed_steps = search.run()

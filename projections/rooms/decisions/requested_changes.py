@@ -11,6 +11,7 @@ from es.limits import ENTRY_BYTES_MAX
 from projections.rooms import commands
 from projections.rooms.commands import Amendment, CorrectPlacements, PlacementChange
 from projections.rooms.decisions.amendments import apply_amendment
+from projections.rooms.decisions.denied_classes import may_amend_denial, only_cancels_or_restores
 from projections.rooms.decisions.field_validation import (
     bad_field_reason,
     bad_periods_reason,
@@ -89,6 +90,10 @@ class AffectedAllocation:
     sets_seats: bool = False
     may_be_unplaced: Times = NEVER
     """The meetings that its amendment may leave without a room."""
+
+    @property
+    def is_denied(self) -> bool:
+        return self.stored.ending == outcomes.DENIED
 
     @property
     def is_spread(self) -> bool:
@@ -274,13 +279,16 @@ class RequestedChanges:
             message = f"room {self._term.catalog.ids[room]} is kept for other faculties"
             raise CorrectionRefused(commands.FORBIDDEN, message)
 
-    def _affected_allocation(self, faculty_id: int, transaction_id: str, room: str = "") -> AffectedAllocation:
+    def _affected_allocation(
+        self, faculty_id: int, transaction_id: str, room: str = "", *, allows_denial: bool = False
+    ) -> AffectedAllocation:
         key = faculty_id, request_id_of(transaction_id)
         if key in self.sections:
             return self.sections[key]
         outcome = self._state.find_outcome(*key)
         term = self._term
-        if outcome is None or outcome.ending != outcomes.CONFIRMED or outcome.term != term.number:
+        endings = (outcomes.CONFIRMED, outcomes.DENIED) if allows_denial else (outcomes.CONFIRMED,)
+        if outcome is None or outcome.ending not in endings or outcome.term != term.number:
             message = f"no confirmed allocation {transaction_id} of faculty {faculty_id} is known in this term"
             if outcome is not None and outcome.term != term.number:
                 message += f"; it belongs to term {self._state.term_by_number(outcome.term).name}"
@@ -306,7 +314,9 @@ class RequestedChanges:
         return self.sections[key]
 
     def _add_amendment(self, amendment: Amendment) -> None:
-        section = self._affected_allocation(amendment.faculty_id, amendment.transaction_id)
+        may_cancel = amendment.cancels or bool(amendment.restores) or self._command.exact
+        allows_denial = may_cancel and may_amend_denial(self._state, self._command)
+        section = self._affected_allocation(amendment.faculty_id, amendment.transaction_id, allows_denial=allows_denial)
         if section.is_amended or not (amendment.values or amendment.cancels or amendment.restores):
             rule = "must name each transaction once, with a value to change"
             raise CorrectionRefused(commands.BAD_FIELD, f"amendments (necesita) {rule}")
@@ -326,6 +336,9 @@ class RequestedChanges:
         if section.is_spread:
             requirements = self._with_new_headcount(section, requirements, amendment)
         _check_values(requirements)
+        if section.is_denied and not only_cancels_or_restores(section.fit, requirements, calendar):
+            message = f"{section.label} was denied; only single meetings of it can be cancelled or restored"
+            raise CorrectionRefused(commands.UNKNOWN_TRANSACTION, message)
         section.placements = reschedule_placements(section.placements, section.fit.times, requirements.times)
         section.fit, section.is_amended, section.sets_seats = requirements, True, amendment.seats is not None
         is_checked = section.is_rescheduled and not self._command.exact

@@ -15,6 +15,7 @@ from es.name_validation import ID_MAX, is_name
 from projections.rooms import commands, events
 from projections.rooms.commands import Answer, Proposal, Reserve, Result
 from projections.rooms.decisions import term_admission
+from projections.rooms.decisions.denied_classes import with_cancelled_meetings, without_cancelled_dates
 from projections.rooms.decisions.field_validation import (
     find_bad_field,
     is_text,
@@ -113,6 +114,9 @@ def decide_reserve(
         return ReadResult(invalid_result(command.transaction_id, commands.CONFLICT, reason))
     sent_program_id = command.program_id
     command = resolve_term_and_program(state, command, outcome if hold is None else hold.reserved)
+    term = state.terms.get(command.term)
+    if term is not None and term.cancelled_without_room:
+        command = without_cancelled_dates(command, term)
     if hold is not None:
         return answer_retry_of_hold(state, command, hold, now_us)
     if outcome is not None:
@@ -123,7 +127,6 @@ def decide_reserve(
     if command.program == REQUESTS_PROGRAM and not owner:
         reason = f"the program (programa) {REQUESTS_PROGRAM} is reserved for requesters' bookings; choose another name"
         return ReadResult(invalid_result(command.transaction_id, commands.BAD_FIELD, reason))
-    term = state.terms.get(command.term)
     if (refusal := _check_term_and_names(state, command, term, request_id)) is not None:
         return ReadResult(refusal)
     if command.elsewhere and (owner or not command.accept):
@@ -213,10 +216,11 @@ def _decide_new_request(
     if refusal is not None:
         return Refused(Result(command.transaction_id, commands.UNAVAILABLE, *refusal))
     if unsatisfiable and term:
-        return Accepted(_unsatisfiable_events(state, command, term, request_id), unsatisfiable)
+        events_of_denial = _unsatisfiable_events(state, with_cancelled_meetings(command, term), term, request_id)
+        return Accepted(events_of_denial, unsatisfiable)
     if command.elsewhere and (decision := _book_around_taken_dates(state, settings, command, request_id, now_us)):
         return decision
-    return _propose_or_deny(state, settings, command, request_id, now_us, sender_day)
+    return _propose_or_deny(state, settings, with_cancelled_meetings(command, term), request_id, now_us, sender_day)
 
 
 def _book_around_taken_dates(
@@ -231,7 +235,7 @@ def _book_around_taken_dates(
     if not isinstance(decision, Accepted):
         return decision
     today = None if settings.today is None else settings.today(now_us)
-    correction, reply = complete_booking(command, term, stretch, decision.answer, today)
+    correction, reply = complete_booking(with_cancelled_meetings(command, term), term, stretch, decision.answer, today)
     return Accepted([*decision.events, correction], reply, decision.reports)
 
 

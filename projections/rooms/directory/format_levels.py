@@ -38,7 +38,10 @@ Also allows spread requests, and more rooms than were granted for a booking with
 """
 
 SEVENTH_LEVEL: Final = 7
-"""Allows import answers under a list's name, with its choice of week numbers, and `Corrected` version 5."""
+"""Allows import answers under a list's name, with its choice of week numbers, and `Corrected` version 5.
+
+Also allows corrections that cancel meetings of a denied request, and requests that inherit those cancellations.
+"""
 
 LOWEST_WRITTEN_LEVEL: Final = SIXTH_LEVEL
 """Decisions assume this level, so the primary raises a lower one before its first request."""

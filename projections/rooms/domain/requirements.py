@@ -79,8 +79,8 @@ class Requirements(NamedTuple):
     - `first`, `last`: the series' own first and last day
     - `dates`: meetings given by date; in a series, those that were moved to another time
     - `term_start`: in a term without dates, the day from which the sender counted weeks
-    - `origin`: the key and values of the list row that made the request; the servers only store it. Without a row,
-      it can name the denial that the request answers
+    - `origin`: the key and values of the list row that made the request; the servers read only which denials it
+      replaces. Without a row, it can name the denial that the request answers
     - `accounts`: the instructors' accounts, sorted, without those who were replaced. They never affect allocation,
       and only staff may see them
     - `assignments`: the periods of each instructor who does not teach all meetings, or was replaced (`instructors`)

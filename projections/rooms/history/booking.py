@@ -23,7 +23,7 @@ from projections.rooms.domain.requirements import (
 )
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.term_rules import REQUESTER_ROLE, Rejection
-from projections.rooms.history.columns import CLOSED, CONFIRMED, HELD, RELEASED, RESULTS, RequestColumns
+from projections.rooms.history.columns import CLOSED, CONFIRMED, DENIED, HELD, RELEASED, RESULTS, RequestColumns
 from projections.rooms.history.records import MoveRecord, RequestParameters, TermRoomHistory
 from projections.rooms.policies.base import RoomSelection
 
@@ -337,7 +337,9 @@ class Booking:
     @property
     def unplaced_times(self) -> Times:
         """The meetings for which a correction left it without a room."""
-        return times_without_room(self.headcount, self.placements, self.requirements) if self.revision_seqs else NEVER
+        if not self.revision_seqs or self.state == DENIED:
+            return NEVER
+        return times_without_room(self.headcount, self.placements, self.requirements)
 
     def to_state(self) -> BookingState:
         """Return the value that previews and `effect_between` work on."""
@@ -455,6 +457,11 @@ class BookingStep(NamedTuple):
         return has_same_values and self.before.placements == self.after.placements
 
     @property
+    def amends_denial(self) -> bool:
+        """Whether it cancels or restores meetings of a class that was denied a room."""
+        return self.before.state == DENIED and self.before.hours != self.after.hours
+
+    @property
     def moves(self) -> list[MoveRecord]:
         """The room changes that a correction listed."""
         return [move for move in self.after.history.moves_at(self.seq) if move.row == self.after.row]
@@ -464,6 +471,8 @@ class BookingStep(NamedTuple):
 
         def confirmed_state(booking: Booking) -> BookingState:
             state = booking.to_state()
+            if self.amends_denial:
+                return state._replace(released=NEVER)
             return state if booking.confirmed_seq else state._replace(released=ALWAYS)
 
         before = confirmed_state(self.before)

@@ -194,9 +194,9 @@ class HistoryLookups(RoomOccupants):
         return [Booking(self, row, seq) for row in rows]
 
     def revised_bookings(self, term: str, at: int | None = None) -> list[Booking]:
-        """Return a term's bookings that have `revision_seqs`, oldest first."""
+        """Return a term's bookings that have `revision_seqs`, oldest first. Denied requests are left out."""
         bookings = (self.booking(row, at) for row in sorted(self.versions) if self.term_of(row) == term)
-        return [booking for booking in bookings if booking.revision_seqs]
+        return [booking for booking in bookings if booking.revision_seqs and booking.state != DENIED]
 
     @property
     def has_revisions(self) -> bool:

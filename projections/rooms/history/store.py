@@ -276,15 +276,19 @@ class RequestHistory(HistoryLookups):
         """Apply a room correction, and return a summary of it for the event list (`NonRequestEvent.body`)."""
         term = self.terms[self._term_names[correction.number]]
 
+        def row_of_amended(transaction: tuple[int, str | bytes]) -> int:
+            if transaction in self._active_row_by_transaction:
+                return self._active_row_by_transaction[transaction]
+            faculty_id, request_id = transaction  # a denial, of which meetings are cancelled or restored
+            return self.bookings_with_id(transaction_id_of(request_id), faculty_id)[-1].row
+
         def current_booking(transaction: tuple[int, str | bytes]) -> tuple[Requirements, Placements]:
-            row = self._active_row_by_transaction[transaction]
+            row = row_of_amended(transaction)
             return self.parameters_of(row).fit or ANY, self.placements(row, self.seq)
 
         reassignments: list[tuple[int, RoomReassignment]] = []
         for transaction, (requirements, placements, _) in allocations_after(correction, current_booking).items():
-            reassignments += self._add_request_version(
-                term, self._active_row_by_transaction[transaction], requirements, placements
-            )
+            reassignments += self._add_request_version(term, row_of_amended(transaction), requirements, placements)
         for room, reassignment in sorted(reassignments, key=lambda pair: pair[1].is_given):
             term.moved.setdefault(room, []).append(reassignment)
         moves = dict.fromkeys(

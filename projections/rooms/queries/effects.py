@@ -5,10 +5,12 @@ from datetime import date, timedelta
 from projections.rooms.domain.effects import BookingEffect, BookingState, effect_between, sort_effects
 from projections.rooms.domain.ended_meetings import meetings_ending_in, times_between
 from projections.rooms.domain.moment import Moment
+from projections.rooms.domain.periods import ALWAYS
 from projections.rooms.events import TermDated
 from projections.rooms.history.booking import BookingStep
-from projections.rooms.history.columns import CONFIRMED
+from projections.rooms.history.columns import CONFIRMED, DENIED
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.denial_trace import DenialTrace
 
 
 def effects_of_event(history: RequestHistory, seq: int, today: date | None = None) -> list[BookingEffect]:
@@ -45,6 +47,9 @@ def booking_of(history: RequestHistory, number: int, seq: int | None = None) -> 
     if seq:
         return booking.at(seq).to_state()
     state = booking.at(booking.term.last_seq or history.seq).to_state()
+    if booking.state == DENIED:  # the class still meets, until another request takes its place
+        superseded = DenialTrace.around(history, [booking]).superseded_meetings()
+        state = state._replace(released=superseded.get(booking.row, ALWAYS))
     return state._replace(released=state.released | booking.dropped_times)
 
 

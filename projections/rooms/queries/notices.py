@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 from projections.rooms.domain.effects import BookingEffect, effect_between
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.moment import Moment
-from projections.rooms.domain.periods import NEVER, Times
+from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.section_titles import with_other_titles
 from projections.rooms.domain.term_rules import REQUESTER_ROLE, owner_of
 from projections.rooms.events import is_operator
@@ -127,7 +127,7 @@ def addressed_steps(history: RequestHistory, seq: int) -> Iterator[tuple[str, Bo
         is_new_request = event_type == "Reserved" and booking.is_pending_request
         # An import's new booking may continue one that it releases, so the range must cover the whole run.
         is_new_part = event_type == "Confirmed" and history.has_list_row(seq) and step.import_id
-        is_by_others = is_change and booking.confirmed_seq and _is_news_to_faculty(step)
+        is_by_others = is_change and (booking.confirmed_seq or step.amends_denial) and _is_news_to_faculty(step)
         if is_new_request or is_new_part or is_by_others:
             yield f"{FACULTY_PREFIX}{booking.faculty_id}", step
 
@@ -268,6 +268,8 @@ def _build_notice(causes: list[BookingStep], last_seq: int, now: Moment) -> Noti
     if not causes or _was_ended_by_recipient(after, causes):
         return None
     change = BookingStep(causes[0].before, after)
+    if change.amends_denial:  # only a person's view of a denied class has meetings
+        change = BookingStep(limited_to(change.before, ALWAYS), limited_to(after, ALWAYS))
     kind = _classify_change(change, now)
     return None if kind is None else Notice(kind, change, causes)
 

@@ -108,6 +108,10 @@ def pack_corrected(kept: TransactionOutcome, rooms: RoomSelection) -> bytes:
     return _pack_outcome(kept._replace(now=rooms))
 
 
+def pack_amended_denial(kept: TransactionOutcome, requirements: Requirements) -> bytes:
+    return _pack_outcome(kept._replace(fit=requirements))
+
+
 def pack_confirmed(seq: int, reserved: Reserved) -> bytes:
     """Serialize the outcome of a confirmed transaction."""
     fields = (

@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from es.codec import Plain
 from projections.rooms.directory.state import Directory
+from projections.rooms.domain.periods import Times
 from projections.rooms.domain.term_rules import TermRules
 from projections.rooms.domain.transaction_ids import transaction_lookup_key
 from projections.rooms.events import Reserved
@@ -23,6 +24,7 @@ LAYOUT: Final = 4
 _DIRECTORY: Final = "directory"
 _RULES: Final = "rules"
 _LAST_CHANGES: Final = "last changes"
+_CANCELLATIONS: Final = "cancelled without a room"
 
 
 def save(state: WriteModel) -> Plain:
@@ -30,12 +32,14 @@ def save(state: WriteModel) -> Plain:
 
     The same events always produce the same data, so servers can compare their states by hashing it. The fields at
     the end are the dates, placements and amendments of those terms that have any, the directory if it is active,
-    the rules and requests of the terms that have rules, and the bookings' last changes.
+    the rules and requests of the terms that have rules, the bookings' last changes, and the cancelled meetings
+    of denied requests.
     """
     programs = {pair: ids for ids, pair in state.shares.pairs.items()}
     dates_by_term = ((term.number, term.dates_to_plain()) for term in state.terms.values())
     dates = tuple((number, plain_dates) for number, plain_dates in dates_by_term if plain_dates)
     last_changes = state.last_changes_to_plain()
+    cancellations = state.cancellations_to_plain()
     return (
         tuple(sorted(state.catalogs.items())),
         tuple(sorted(state.faculties.items())),
@@ -66,6 +70,7 @@ def save(state: WriteModel) -> Plain:
         *([(_DIRECTORY, state.directory.to_plain())] if state.directory.is_active else ()),
         *([(_RULES, state.rules_to_plain())] if state.terms_with_rules else ()),
         *([(_LAST_CHANGES, last_changes)] if last_changes else ()),
+        *([(_CANCELLATIONS, cancellations)] if cancellations else ()),
     )
 
 
@@ -114,6 +119,8 @@ def load(saved: Any) -> WriteModel:
         state.term_by_number(number).requests.restore(requests)
     for number, last_changes in dates.get(_LAST_CHANGES, ()):
         state.term_by_number(number).last_changes = LastChanges.from_plain(last_changes)
+    for number, seq, spans in dates.get(_CANCELLATIONS, ()):
+        state.term_by_number(number).cancelled_without_room[seq] = Times(spans)
     for seq, request_id, fields, deadline_us in holds:
         reserved_event = Reserved(*fields)
         term = state.term_by_number(reserved_event.term)

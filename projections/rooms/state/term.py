@@ -15,7 +15,8 @@ from projections.rooms.domain.meeting_times import (
     Hours,
     Span,
 )
-from projections.rooms.domain.periods import ALWAYS, NEVER, Times
+from projections.rooms.domain.origin import replaced_seqs
+from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
 from projections.rooms.domain.placements import Placement, Placements
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.shared_rooms import translate_room_mask
@@ -133,12 +134,14 @@ class Term:
     - `released_splits`: the former entries in `split` of the allocations that those events released
     - `reinstatable`: the allocations that an import released before format level 7, and since the term's rooms and
       dates last changed, each with its former entry in `split`, or an empty one
+    - `cancelled_without_room`: the cancelled meetings of each denied request that has any, by the event that denied it
     - `neighbors`: the open terms whose dates overlap this one's, and which therefore share its rooms
     - `requests`: the owners of the requesters' transactions, which only a term with `rules` has
     """
 
     __slots__ = (
-        "alerts", "catalog", "closed", "closures", "confirmed", "confirmed_classrooms", "confirmed_labs", "free",
+        "alerts", "cancelled_without_room",
+        "catalog", "closed", "closures", "confirmed", "confirmed_classrooms", "confirmed_labs", "free",
         "held", "held_classrooms", "held_labs", "holds", "index", "is_listed", "last_changes", "long_ids", "mobile",
         "name", "neighbors", "number", "opener", "past", "reinstatable", "released_splits", "requested", "requests",
         "reversible_since", "rules", "shared_classrooms", "shared_labs", "split", "takers", "timetable", "transactions",
@@ -175,6 +178,7 @@ class Term:
         self.reinstatable: dict[TransactionKey, SplitAllocation] = {}
         self.reversible_since = 0
         self.released_splits: dict[TransactionKey, SplitAllocation] = {}
+        self.cancelled_without_room: dict[int, Times] = {}
         self.neighbors: list[Term] = []
         self.rules: TermRules | None = None
         self.requests = OwnedRequests()
@@ -183,6 +187,12 @@ class Term:
     @property
     def calendar(self) -> TermCalendar | None:
         return self.timetable.calendar
+
+    def cancellations_inherited_by(self, requirements: Requirements) -> Times:
+        """Return the cancelled meetings of the denials that a request replaces."""
+        if not self.cancelled_without_room:
+            return NEVER
+        return union(self.cancelled_without_room.get(seq, NEVER) for seq in replaced_seqs(requirements.origin))
 
     def closed_times(self, room: int) -> Times:
         """Return the times at which the single room at this position is closed."""

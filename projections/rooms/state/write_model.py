@@ -24,7 +24,7 @@ from projections.rooms.directory.state import Directory
 from projections.rooms.domain.catalog import ALL_ROOMS, Catalog, CatalogRows
 from projections.rooms.domain.meeting_times import Hours, is_weekly, weeks_in
 from projections.rooms.domain.name_matching import SimilarNameIndex
-from projections.rooms.domain.periods import ALWAYS, Times
+from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.placements import Placements, initial_placements, remaining_after_release, selection_of
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
@@ -192,6 +192,14 @@ class WriteModel:
     def last_changes_to_plain(self) -> tuple[Plain, ...]:
         return tuple((term.number, term.last_changes.to_plain()) for term in self.terms.values() if term.last_changes)
 
+    def cancellations_to_plain(self) -> tuple[Plain, ...]:
+        """Return the term's number, the denial's event and the spans of each `Term.cancelled_without_room`."""
+        return tuple(
+            (term.number, seq, term.cancelled_without_room[seq].spans)
+            for term in self.terms.values()
+            for seq in sorted(term.cancelled_without_room)
+        )
+
     def allocations(self, term: Term, rooms: int = ALL_ROOMS) -> Iterator[CurrentAllocation]:
         """Yield a term's confirmed allocations, followed by its pending proposals, that use any of these rooms."""
         keys = term.allocation_keys()
@@ -283,9 +291,10 @@ class WriteModel:
                 yield transaction, outcome
 
     def placements(self, taker: TransactionKey) -> tuple[Requirements, Placements]:
-        """Return the current requirements and placements of a confirmed, unreleased allocation."""
+        """Return the current requirements and placements of a confirmed, unreleased allocation, or of a denial."""
         outcome = self.find_outcome(*taker)
-        assert outcome is not None and outcome.ending == outcomes.CONFIRMED and not outcome.released_seq
+        assert outcome is not None and outcome.ending in (outcomes.CONFIRMED, outcomes.DENIED)
+        assert not outcome.released_seq
         return outcome.fit, placements_of(outcome, self._terms_by_number[outcome.term].split.get(taker))
 
     def occupants(self, term: Term, rooms: int = ALL_ROOMS) -> Iterator[tuple[CurrentAllocation, int, Times]]:
@@ -421,6 +430,10 @@ class WriteModel:
         for transaction, (requirements, placements, _) in allocations_after(record, self.placements).items():
             outcome = self.find_outcome(*transaction)
             assert outcome is not None
+            if outcome.ending == outcomes.DENIED:
+                self._amend_denial(term, transaction, outcome, requirements)
+                self._record_change(term, transaction, event, seq)
+                continue
             new_rooms, partial_rooms = _divide_placements(term, placements, requirements.times)
             if partial_rooms.placements:
                 split[transaction] = partial_rooms
@@ -446,6 +459,16 @@ class WriteModel:
         term.correct(room_changes, closed_mask, reopened_mask, split, limited_closures)
         term.last_changes.record_closures(record, closures, seq)
         self._store_admin_outcome(event, TermCommandOutcome(seq, term.number, None, record.changes))
+
+    def _amend_denial(
+        self, term: Term, transaction: TransactionKey, outcome: TransactionOutcome, requirements: Requirements
+    ) -> None:
+        """Cancel or restore meetings of a denied request."""
+        term.requested.setdefault(transaction, outcome.fit)
+        self.sessions.replace(transaction_lookup_key(*transaction), outcomes.pack_amended_denial(outcome, requirements))
+        planned = term.cancelled_without_room.pop(outcome.seq, NEVER) | Times.of(outcome.hours)
+        if cancelled := planned - Times.of(requirements.times):
+            term.cancelled_without_room[outcome.seq] = cancelled
 
     def _record_change(self, term: Term, transaction: TransactionKey, event: Event, seq: int) -> None:
         # A log at a lower level must keep its digest.
@@ -509,7 +532,12 @@ class WriteModel:
     def _on_denied(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         denied_event = events.Denied._make(body)
         pair = self.shares.count_transaction(denied_event.term, denied_event.faculty_id, denied_event.program_id)
-        self._terms_by_number[denied_event.term].count_transaction(pair)
+        term = self._terms_by_number[denied_event.term]
+        term.count_transaction(pair)
+        if term.cancelled_without_room:
+            requirements = events.recorded_requirements_of(denied_event) or ANY
+            if cancelled := term.cancellations_inherited_by(requirements) - Times.of(requirements.times):
+                term.cancelled_without_room[seq] = cancelled
         key = transaction_lookup_key(denied_event.faculty_id, event.request_id)
         self.sessions.add(denied_event.term, key, outcomes.pack_ended(outcomes.DENIED, seq, denied_event))
 
@@ -602,6 +630,7 @@ class WriteModel:
             *([self.directory.to_plain()] if self.directory.is_active else ()),
             *self.rules_to_plain(),
             *self.last_changes_to_plain(),
+            *self.cancellations_to_plain(),
         )
 
 

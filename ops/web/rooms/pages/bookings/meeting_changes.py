@@ -101,8 +101,9 @@ def build_routes(
     def require_changeable_meeting(request: Request, *, restores: bool = False) -> SelectedMeeting:
         booking = require_booking_from_url(request, follower)
         selected = selected_meeting(request, follower, booking)
-        is_open = booking.reported_state == CONFIRMED or (restores and booking.is_restorable)
-        if selected is None or not (is_open and selected.editor.base_command.actor):
+        if selected is None or not selected.editor.base_command.actor:
+            raise HTTPException(403)
+        if not (selected.can_restore_meetings if restores else booking.reported_state == CONFIRMED):
             raise HTTPException(403)
         return selected
 

@@ -41,13 +41,16 @@ from ops.web.views.own_bookings import state_key, summarize_request, timeline_en
 from ops.web.views.replacements import find_replacement, own_clashes_in_words, replacement_form_url
 from ops.web.views.selected_meeting import require_booking_from_url
 from projections.rooms.commands import ACCEPTED, CANCELED, RELEASED
+from projections.rooms.directory.format_levels import SEVENTH_LEVEL
 from projections.rooms.domain.moment import Moment
+from projections.rooms.domain.periods import Times
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.domain.term_rules import has_begun
 from projections.rooms.history import columns
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.columns import CONFIRMED, EXPIRED, REJECTED
-from projections.rooms.queries.personal_bookings import PersonalBooking, personal_bookings
+from projections.rooms.history.columns import CONFIRMED, DENIED, EXPIRED, REJECTED
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.personal_bookings import PersonalBooking, personal_bookings, scheduled_among
 
 ALL_MEETINGS: Final = "todas"
 """The value of the field `sesion` that cancels every future meeting."""
@@ -96,8 +99,8 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
             ask_again=_filled_form_url(booking) if is_owner and booking.state in (REJECTED, EXPIRED) else "",
             replacement=replacement and summarize_request(replacement, translate),
             replacement_url=replacement_url,
-            may_cancel=is_owner or limits.is_term_open,
-            future_meetings=_future_meetings(booking),
+            may_cancel=(is_owner or limits.is_term_open) and _allows_cancellation(history, booking),
+            future_meetings=_future_meetings(history, booking),
             meeting_key=_meeting_key,
             all_meetings=ALL_MEETINGS,
             id=uuid4(),
@@ -125,7 +128,7 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
         url = request_url(booking.number)
         reason = clean_text(str(form.get("motivo", ""))) or translate("my_requests.cancel_reason")
         attempt = Attempt(reason=reason, id=submission_id(form), read_seq=parse_displayed_seq(form, follower))
-        meetings = {_meeting_key(meeting): meeting for meeting in _future_meetings(booking)}
+        meetings = {_meeting_key(meeting): meeting for meeting in _future_meetings(history, booking)}
         key = str(form.get("sesion", ""))
         actor = signed_in_user(request).actor
         if key == ALL_MEETINGS and meetings:
@@ -168,10 +171,19 @@ def _filled_form_url(booking: Booking) -> str:
     return url_with_query(BOOKING_PATH, form_values_of(booking))
 
 
-def _future_meetings(booking: PersonalBooking) -> list[Occurrence]:
-    if booking.reported_state != CONFIRMED or not booking.requirements.hours:
+def _future_meetings(history: RequestHistory, booking: PersonalBooking) -> list[Occurrence]:
+    if booking.reported_state not in (CONFIRMED, DENIED) or not booking.requirements.hours:
         return []
-    return [meeting for meeting in booking.own_meetings() if not has_begun(meeting, Moment.of(now()))]
+    meetings = [meeting for each in scheduled_among(history, [booking]) for meeting in each.own_meetings()]
+    return [meeting for meeting in meetings if not has_begun(meeting, Moment.of(now()))]
+
+
+def _allows_cancellation(history: RequestHistory, booking: Booking) -> bool:
+    """A class without a room must keep a meeting. If it has only one, its coordinator dismisses it instead."""
+    if booking.state != DENIED:
+        return True
+    meetings = booking.dated_times(Times.of(booking.hours)).occurrences()
+    return history.directory.format_level >= SEVENTH_LEVEL and len(meetings) > 1
 
 
 def _meeting_key(meeting: Occurrence) -> str:
