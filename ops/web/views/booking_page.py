@@ -6,6 +6,7 @@ from typing import Any
 from starlette.requests import Request
 
 from ops.config.time_zone import today
+from ops.services.calendars.schedule_readers import schedule_reader
 from ops.text.class_links import class_link_in_words
 from ops.text.dates import date_in_words, meeting_in_words, meetings_in_words
 from ops.text.meeting_times import prevent_line_breaks
@@ -21,9 +22,13 @@ from ops.web.views.links import MEETING_PATH, day_url, meeting_url, url_with_que
 from ops.web.views.request_meetings import meeting_rows
 from ops.web.views.selected_meeting import SelectedMeeting, has_ended, selected_meeting
 from projections.rooms.domain.requested_dates import is_single_date
+from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CONFIRMED, DENIED, RELEASED
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.cancellations import CancelledMeetings
+from projections.rooms.queries.dated_schedule import TermSchedule
+from projections.rooms.queries.former_meetings import CANCELLED
 from projections.rooms.queries.request_schedules import Schedule, room_ids_of, schedule_of
 
 
@@ -33,6 +38,7 @@ def booking_page_context(request: Request, follower: LogFollower, booking: Booki
     room_ids = room_ids_of(booking, today())
     selected = selected_meeting(request, follower, booking)
     named_meeting = selected if request.url.path == MEETING_PATH else None
+    shows_all = "sesiones" in request.query_params
     schedule = schedule_of(follower.history, booking.number, today=today())
     problems = list(describe_room_problems(booking, schedule, booking.term.catalog, translate))
     if booking.is_pending_request:
@@ -49,11 +55,13 @@ def booking_page_context(request: Request, follower: LogFollower, booking: Booki
         and (schedule.unplaced is not None or bool(booking.to_state().unseated_during(schedule.when.times))),
         "problems": problems,
         "selected": selected,
-        **(_meeting_context(selected, "sesiones" in request.query_params, translate) if selected else {}),
+        **(_meeting_context(follower.history, selected, shows_all, translate) if selected else {}),
     }
 
 
-def _meeting_context(selected: SelectedMeeting, shows_all: bool, translate: Translations) -> dict[str, Any]:
+def _meeting_context(
+    history: RequestHistory, selected: SelectedMeeting, shows_all: bool, translate: Translations
+) -> dict[str, Any]:
     """Return the template values for the selected meeting and the list of meetings."""
     booking, editor, day = selected.booking, selected.editor, selected.day
     moved = editor.moved_meetings
@@ -67,6 +75,10 @@ def _meeting_context(selected: SelectedMeeting, shows_all: bool, translate: Tran
     moved_to = next((actual for actual, original in moved.items() if selected.matches(original)), None)
     restorable = *cancelled, *editor.cancelled_meetings  # the latter have the original times of moved meetings
     former_meeting = moved[moved_to] if moved_to else next(filter(selected.matches, restorable), None)
+    may_restore = selected.can_restore_meetings and bool(editor.base_command.actor)
+    if not (selected.meeting or former_meeting) and booking.state == CONFIRMED:
+        former_meeting = _cancelled_after_move(history, selected)
+        may_restore = False  # it can be restored only at its original time, which the list of meetings has
     shown_meeting = selected.meeting or former_meeting
     week = {"periodo": booking.term.name, "fecha": str(day), "aula": selected.room_id}
     moved_url = moved_to and meeting_url(booking.number, moved_to.day, moved_to.start)
@@ -75,7 +87,7 @@ def _meeting_context(selected: SelectedMeeting, shows_all: bool, translate: Tran
         "date": date_in_words(day, translate, weekday=True),
         "former_meeting": former_meeting,
         "moved_to": moved_to and (meeting_in_words(moved_to, translate), moved_url),
-        "may_restore": selected.can_restore_meetings and bool(editor.base_command.actor),
+        "may_restore": may_restore,
         "people": editor.booking.requirements.seats_on(day),
         "is_past": shown_meeting is not None and has_ended(shown_meeting),
         "has_later": has_later,
@@ -85,6 +97,15 @@ def _meeting_context(selected: SelectedMeeting, shows_all: bool, translate: Tran
         "day_url": day_url(booking.term.name, day),
         "week_url": url_with_query("/aulas/semana", week),
     }
+
+
+def _cancelled_after_move(history: RequestHistory, selected: SelectedMeeting) -> Occurrence | None:
+    """Return the selected meeting if it was moved to this time and then cancelled. The series no longer has it."""
+    schedule = TermSchedule(history, schedule_reader(history, is_public=False), selected.booking.term.name)
+    for part in schedule.meetings_of(history.booking(selected.booking.row, schedule.seq), selected.day):
+        if part.start == selected.start and part.change is not None and part.change.kind == CANCELLED:
+            return Occurrence(part.day, part.start, part.end)
+    return None
 
 
 def _name_in_heading(booking: Booking) -> str:

@@ -12,7 +12,7 @@ from ops.web.views.booking_limits import BookingLimits
 from ops.web.views.links import BOOKING_PATH, format_time_input, url_with_query
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import Requirements, dated_span_text
-from projections.rooms.domain.series import dated_span_of
+from projections.rooms.domain.series import Series, dated_span_of
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CONFIRMED, HELD
@@ -84,8 +84,15 @@ def _replaced_class(history: RequestHistory, booking: PersonalBooking) -> Bookin
 
 
 def _replaced_meeting(booking: Booking, cancelled: Occurrence) -> Occurrence:
-    """The replacement of a cancelled make-up class still makes up for the original meeting."""
-    return booking.requirements.replaced_meeting or cancelled
+    """Return the regular meeting behind a cancelled one, which may be a make-up class or may have been moved."""
+    if (replaced := booking.requirements.replaced_meeting) is not None:
+        return replaced
+    assert booking.calendar is not None, "only a term with dates has meetings"
+    for seq in reversed(booking.revision_seqs):
+        requirements = booking.at(seq - 1).requirements
+        if requirements.dates and (original := Series.of(requirements, booking.calendar).moved_meetings.get(cancelled)):
+            return original
+    return cancelled
 
 
 def _commitments(history: RequestHistory, account: str) -> Iterator[tuple[Booking, Occurrence]]:

@@ -317,10 +317,18 @@ def _approval_seq(booking: Booking) -> int:
 def _versions_of_denial(
     history: RequestHistory, denial: Booking, remaining_times: Times, reader: ScheduleReader
 ) -> list[_BookingVersion]:
-    """Return a denied class as it was listed and, if it has lost meetings since, as it is now."""
+    """Return a denied class as it was listed, after each cancellation and, if it was replaced, as it is now."""
     listed = _build_version(denial)
-    if remaining_times == Times.of(denial.hours) or is_failed_replacement(denial):
+    if is_failed_replacement(denial):
         return [listed]
+    earlier = []
+    for seq, next_seq in pairwise((denial.number, *denial.revision_seqs)):
+        was_published = history.was_published_during(denial.term.name, seq, next_seq)
+        if was_published or not reader.hides_drafts:
+            earlier.append(_build_version(denial.at(seq))._replace(was_published=was_published))
+        listed = listed._replace(seq=next_seq)
+    if remaining_times == Times.of(denial.hours):
+        return [*earlier, listed]
     end_seqs = [denial.dismissed_seq]
     for other in reader.bookings_of_class(denial):
         if other.number > denial.number:
@@ -332,7 +340,7 @@ def _versions_of_denial(
     current = listed._replace(times_by_room=((None, remaining_times),), seq=end_seq)
     if reader.hides_drafts and not was_published:
         return [current]
-    return [listed._replace(was_published=was_published), current]
+    return [*earlier, listed._replace(was_published=was_published), current]
 
 
 def _is_replacement(booking: Booking, other: Booking) -> bool:
