@@ -3,9 +3,11 @@
 import re
 from itertools import count
 from typing import NamedTuple
+from urllib.parse import urlencode
 from uuid import uuid4
 
 import pytest
+from icalendar import Calendar
 from playwright.sync_api import expect
 
 from tests.api.client import Api
@@ -341,18 +343,21 @@ def test_large_text_keeps_the_time_apart_from_the_name(site, course, visit, widt
 
 @pytest.mark.parametrize("placed_by", ["import", "offer"])
 def test_a_meeting_without_a_room_is_cancelled_and_stays_so_when_its_class_is_placed(site, course, visit, placed_by):
-    name, account = f"Crowded {course.room}", f"crowded-{course.account}"
+    name, account = f"Crowded {course.name}", f"crowded-{course.account}"
     path = site.cluster.directory / "crowded.csv"
 
-    def import_class(students, code):
+    def import_class(students, *options, code):
         path.write_text(
             f"Faculty,Course,Hours,Features,Accounts,Students\n1,{name},We 8-9,{course.room},{account},{students}"
         )
-        return site.run("import", path, "--term", TERM, "--yes", "--force", code=code)
+        site.run("import", path, "--term", TERM, "--yes", "--force", *options, code=code)
 
-    def entries(day):
+    def assert_shown(day, text):
         lecturer.goto(f"/mi-semana?fecha={day}")
-        return lecturer.text(f"#day-{day}"), students_week(site, name, day).text(".entry")
+        assert text in lecturer.text(f"#day-{day} li") and text in students_week(site, name, day).text(".entry")
+        calendar = Calendar.from_ical(lecturer.get(f"/horario/semana.ics?{urlencode({'grupo': name})}").content)
+        [event] = [each for each in calendar.walk("VEVENT") if f"{each.start:%F}" == day]
+        assert (event.get("STATUS") == "CANCELLED") == (text == "Cancelled")
 
     import_class(20, code=1)
     lecturer = linked_requester(site, account)
@@ -363,14 +368,15 @@ def test_a_meeting_without_a_room_is_cancelled_and_stays_so_when_its_class_is_pl
     page.get_by_text("Cancel…").click()
     press(page, "Cancel this meeting")
     expect(page.get_by_role("link", name="Ask for a replacement")).to_be_visible()
-    assert all("Cancelled" in text for text in (*entries("2026-08-26"), *entries("2026-09-02")))
+    assert_shown("2026-08-26", "Cancelled")
+    assert_shown("2026-09-02", "Cancelled")
 
     coordinator = ProxyClient(site, COORDINATOR, restored_url)
     coordinator.click(coordinator.find("#meeting button"))
     coordinator.submit()
-    assert all("No room" in text for text in entries("2026-09-02"))
+    assert_shown("2026-09-02", "No room")
     import_class(25, code=1)
-    assert all("Cancelled" in text for text in entries("2026-08-26"))
+    assert_shown("2026-08-26", "Cancelled")
 
     [rival] = site.rows("allocations", "--program", course.name)
     site.run("release", rival["transaction_id"], "--faculty", 1, "--reason", "Online")
@@ -379,10 +385,10 @@ def test_a_meeting_without_a_room_is_cancelled_and_stays_so_when_its_class_is_pl
         coordinator.goto(lecturer.url)
         coordinator.click(coordinator.find_all("#remedies button")[0])
         coordinator.submit()
-    import_class(25, code=0)
+    import_class(25, "--again", code=0)
     import_class(30, code=0)
-    assert all("Cancelled" in text for text in entries("2026-08-26"))
-    assert all(course.room in text and "Cancelled" not in text for text in entries("2026-09-02"))
+    assert_shown("2026-08-26", "Cancelled")
+    assert_shown("2026-09-02", course.room)
     assert site.rows("room", "week", course.room, "--on", "2026-08-26") == []
     site.run("audit", "check")
 

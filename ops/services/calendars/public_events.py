@@ -173,15 +173,16 @@ def _events_of_denial(history: RequestHistory, denial: Booking, times: Times) ->
     assert calendar is not None, "only a term with dates has a calendar"
     stamp = ChangeStamp(_first_sequence(history), (calendar.first - date(1970, 1, 1)).days * _DAY_US)
 
-    def events_during(wanted: Times) -> Iterator[CalendarEvent]:
-        version = build_section_version(limited_to(denial, wanted - denial.at(history.seq).dropped_times), stamp)
+    def events_during(booking: Booking, wanted: Times) -> Iterator[CalendarEvent]:
+        version = build_section_version(limited_to(booking, wanted - denial.at(history.seq).dropped_times), stamp)
         name_digest = short_digest(f"{denial.term.name} {version.summary}")
         for event in dated_events_of_version("", version, calendar):
             start, end = event.time or (0, 0)
             yield event._replace(uid=f"{name_digest}-{event.day:%Y%m%d}-{start}-{end}")
 
-    former = {(event.day, event.time): event for event in events_during(ALWAYS - times)}
-    return _ShownEvents(list(events_during(times)), former)
+    as_listed = denial.at(denial.number)  # with the meetings that were cancelled since
+    former = {(event.day, event.time): event for event in events_during(as_listed, ALWAYS - times)}
+    return _ShownEvents(list(events_during(denial, times)), former)
 
 
 def _first_sequence(history: RequestHistory) -> int:

@@ -179,7 +179,7 @@ class FormerMeetings:
             return None
         kind, now = self._follow_meeting(index, when) if version.hours else (MOVED, when)
         if now is None:
-            return MeetingChange(UNLISTED if kind == CANCELLED and self._booking.state == DENIED else kind)
+            return MeetingChange(UNLISTED if kind == CANCELLED and self._has_left_list(when) else kind)
         request, positions = self._rooms_of_meeting(index, now)
         if now == when:
             if slot.room is None or (slot.room in positions and request != self._booking.number):
@@ -188,6 +188,11 @@ class FormerMeetings:
             positions = [position for position in positions if position not in former_positions] or positions
         rooms = tuple(self._booking.term.catalog.rooms[position] for position in positions)
         return MeetingChange(MOVED if now == when else RESCHEDULED, now, rooms, request)
+
+    def _has_left_list(self, meeting: Occurrence) -> bool:
+        """Return whether a lost meeting belongs to a class without a room, and nobody has cancelled it."""
+        booking = self._booking
+        return booking.state == DENIED and meeting in _build_version(booking).meetings(self._calendar)
 
     def _follow_meeting(self, index: int, when: Occurrence) -> tuple[str, Occurrence | None]:
         """Follow a meeting through the later versions and the successors. Return its kind of change and its time."""
