@@ -205,10 +205,14 @@ def test_student_lands_on_the_timetable_and_can_learn_why(site, visit):
 
 
 @pytest.mark.usefixtures("without_default_role")
-def test_refusal_behind_the_proxy_leads_to_the_messenger_and_the_timetable(site, check_look):
+def test_refusal_behind_the_proxy_leads_to_the_messenger_and_the_timetable(site, visit):
     page = ProxyClient(site, "chatter@example.edu", "/registro", "es")
     assert [link["href"] for link in page.find_all("main a")] == ["/chat/chatter/", "/horario"]
-    check_look(page, "no-access")
+    shown = visit("/entrar", signed_in=False)  # a browser cannot use the proxy's socket
+    shown.route("**/entrar", lambda route: route.fulfill(body=page.response.content, content_type="text/html"))
+    shown.reload()
+    expect(shown.locator("h1")).to_have_text("Sin acceso")
+    visit.check_look(shown, "no-access")
     assert page.goto("/mensajes").url == f"{site.url}/chat/chatter/"
 
 
