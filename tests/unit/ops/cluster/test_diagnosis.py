@@ -1,7 +1,6 @@
 """The diagnosis of observations that tests/links/test_diagnosis.py recorded from real faults, and of variations."""
 
 import ast
-import json
 import re
 import time
 from copy import deepcopy
@@ -13,11 +12,10 @@ from nodes.process.jobs import JobStatus
 from nodes.rooms.outage_reasons import NO_PRIMARY
 from ops.cluster import diagnosis as package
 from ops.cluster.diagnosis.verdict import _load_texts, diagnose, why_not_ready
-from ops.cluster.status_polling import process_entries, process_label
 from projections.rooms.directory.format_levels import NEWEST_LEVEL
+from tests.unit.ops.cluster.recordings import codes, recorded
 from tests.unit.ops.text.placeholders import fields
 
-RECORDINGS = Path(__file__).with_name("observations")
 EXPECTED = {
     "full-disk-a": ("at risk", "the disk of machine a is full"),
     "full-disk-b": ("at risk", "the disk of machine b is full"),
@@ -40,16 +38,6 @@ EXPECTED = {
     "witness-bundle-reused": ("at risk", "the witness has no register, because it joined with a bundle that"),
     "web-interface-dead": ("at risk", "no answer from web-a"),
 }
-
-
-def recorded(name):
-    """Return a recording, and its processes by label."""
-    status = json.loads((RECORDINGS / f"{name}.json").read_text())
-    return status, {process_label(process): process for process in process_entries(status)}
-
-
-def codes(status):
-    return [cause.code for cause in diagnose(status).causes]
 
 
 def test_healthy_cluster_has_no_cause_and_is_ready():

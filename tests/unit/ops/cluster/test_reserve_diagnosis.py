@@ -6,7 +6,7 @@ import pytest
 
 from ops.cluster.diagnosis.verdict import diagnose, why_not_ready
 from ops.commands.cluster.status import _table_rows
-from tests.unit.ops.cluster.test_diagnosis import codes, recorded
+from tests.unit.ops.cluster.recordings import codes, recorded
 
 
 def with_reserve(recording="healthy", state="resting", in_sync="ab", min_copies=2):
