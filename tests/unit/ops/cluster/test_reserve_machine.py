@@ -114,6 +114,14 @@ def test_reserve_gets_no_secret_of_the_pages_or_of_mail(tmp_path):
         assert_refused(tmp_path, command.split(), "has no web interface; run this command on machine a or b")
 
 
+def test_rotated_key_of_the_reserve_is_recorded_for_its_machine(tmp_path):
+    run(tmp_path, "join", FORMAT_1.with_name("format-4.bundle"))
+    rotation = run(tmp_path, "keys", "rotate", "server:reserve")
+    assert "--machine witness" in rotation.stdout
+    # No web interface here would forward a revocation, so the command must not promise that.
+    assert "forward" not in run(tmp_path, "keys", "revoke", "faculty:1").stderr
+
+
 @pytest.fixture(scope="module")
 def installed_pair(tmp_path_factory):
     home = tmp_path_factory.mktemp("pair")
