@@ -486,7 +486,7 @@ SERVER: Mapping[str, ConfigKey] = {
         _HTTP.check,
         _HTTP.allowed_values,
         "metrics, health and status of the web interface on this server's machine; if set, `aulario status --wait` "
-        "waits for that interface",
+        "waits for that interface. A reserve's machine has one only if this is set",
     ),
     "web_port": ConfigKey(_check_port, f"1 to {PORT_MAX}", "the port of the web interface's pages and API"),
     "web_socket": ConfigKey(_check_socket_path, "path of a Unix socket", "replaces `web.socket` on this machine"),

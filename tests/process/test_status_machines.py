@@ -81,6 +81,11 @@ def test_status_follows_a_cluster_from_its_first_start_to_a_witness_that_joins_a
     machines.wait_for_warning(f"server-b cannot connect to server-a at {wrong_beacons}\n", "--verbose")
     machines.wait_for_warning("the configuration differs on machine b (server-b, web-b): servers\n")
 
+    # The reserve has replaced b. Its machine can be replaced only once it rests again.
+    machines.stop("b")
+    toml.write_text(toml.read_text().replace(wrong_beacons, beacons))
+    machines.start("b")
+    assert machines.status("--wait", 60).returncode == 0
     machines.stop("witness")
     machines.wait_for_warning("if it is lost, run `aulario replace-machine witness")
     shutil.rmtree(tmp_path / "witness")
