@@ -4,6 +4,8 @@ from ops.text.dates import date_in_words
 from ops.text.meeting_times import time_range_in_words
 from ops.text.places import place_in_words
 from ops.text.translations import Translations
+from projections.rooms.domain.requested_dates import is_single_date
+from projections.rooms.history.booking import Booking
 from projections.rooms.queries.former_meetings import MOVED
 from projections.rooms.queries.meeting_status import MeetingStatus
 
@@ -23,3 +25,11 @@ def change_in_words(status: MeetingStatus, translate: Translations) -> str:
     if place and list(change.rooms) != status.rooms:
         parts.append(place)
     return translate("schedule.moved_in_time", when=", ".join(parts))
+
+
+def name_of_cancelled(booking: Booking) -> str:
+    """Name an exam or a make-up class by its title, because the class whose name it has still meets."""
+    title = booking.requirements.title
+    if is_single_date(booking.at(0).requirements) and title not in booking.full_name:
+        return f"{title} ({booking.full_name})"
+    return booking.full_name

@@ -5,6 +5,7 @@ from urllib.parse import urlencode
 
 import pytest
 from icalendar import Calendar
+from playwright.sync_api import expect
 
 from tests.web.requesters import TERM, ask, linked_requester, open_term, proxied_site
 
@@ -154,3 +155,97 @@ def test_term_with_meeting_times_has_no_redundant_figures(site):
     assert "taken" not in page.text("#terms").lower()
     page.click("Utilization")
     assert page.texts("#shares th") == ["Faculty", "Rooms"]
+
+
+def book(site, name, room, when, *options):
+    """Book section 01 of a course, and return its transaction id."""
+    transaction = f"{name}-{room}"
+    site.run(
+        "request", name, 1, 0, "--faculty", 1, "--group", "01", "--need", room, "--when", when,
+        "--transaction-id", transaction, "--new", *options,
+    )  # fmt: skip
+    return transaction
+
+
+def cancel(site, transaction, *options):
+    site.run("release", transaction, "--faculty", 1, "--reason", "Away", *options)
+
+
+def test_cancellations_stay_where_students_saw_the_meeting(site, visit):
+    first = book(site, "Optics", "A-41", "Tu 11-12", "--from", "2026-09-01", "--account", "olga@example.edu")
+    cancel(site, first, "--on", "2026-09-01")
+    site.run("room", "move", "A-41", "A-42", "--from", "2026-09-02", "--reason", "Noise")
+    site.run("change", first, "--on", "2026-09-15", "--when", "2026-09-16 11-12")
+    cancel(site, first, "--on", "2026-09-16")
+    lecturer = linked_requester(site, "olga@example.edu")
+    url = ask(lecturer, "A-43", "Optics 01", fecha="2026-09-17")
+    site.browse(url).submit()
+    lecturer.goto(url)
+    lecturer.click(lecturer.find("#cancel button"))
+
+    page = visit.show(public_page(site, "/semana", grupo="Optics 01", fecha="2026-09-01"))
+    expect(page.locator(".entry em")).to_have_text(["Cancelled"])
+    for notes in (["A-42 instead of A-41"], ["Cancelled"] * 3):
+        with page.expect_navigation():
+            page.get_by_role("link", name="Next week").click()
+        expect(page.locator(".entry em")).to_have_text(notes)
+
+
+def test_cancelled_exam_is_not_taken_for_its_class(site, visit):
+    book(site, "Statics", "A-44", "We 11-12")
+    book(site, "Statics", "A-45", "2026-09-09 15-16", "--detail", "title=Statics quiz")
+    site.run("room", "move", "A-45", "A-46", "--on", "2026-09-09", "--reason", "Noise")
+    staff = site.browse("/aulas/buscar?q=statics+quiz", language="en")
+    staff.click(staff.find("#classes p a"))
+    booking_url = staff.url
+    staff.click(staff.find("#meeting button", "Cancel"))
+    staff.submit()
+    staff.goto(booking_url)
+    assert staff.text("h1") == "Statics quiz (Statics 01) was cancelled"
+
+    page = visit.show(public_page(site, "/semana", grupo="Statics 01", fecha="2026-09-09"))
+    expect(page.locator(".entry.is-changed b")).to_have_text(["Statics quiz"])
+    expect(page.locator(".entry.is-weekly b")).to_have_text(["Statics 01"])
+    for room, count in (("A-45", 0), ("A-46", 1)):
+        assert public_page(site, "/semana", aula=room, fecha="2026-09-09").count(".entry") == count
+    events = Calendar.from_ical(public_page(site, "/semana", grupo="Statics 01").click("Download").content).events
+    [notice] = [event for event in events if "STATUS" in event]
+    assert (notice["SUMMARY"], notice["LOCATION"]) == ("Cancelada / Cancelled: Statics quiz (Statics 01)", "A-46")
+
+
+def test_requested_room_is_unavailable_and_is_forgotten_after_an_approval_elsewhere(site, visit):
+    book(site, "Acoustics", "A-47", "Mo 12-13", "--account", "ivo@example.edu")
+    lecturer = linked_requester(site, "ivo@example.edu")
+    url = ask(lecturer, "A-48", "Acoustics 01", fecha="2026-09-10", desde="15:00", hasta="16:00")
+    page = visit.show(public_page(site, "", q="A-48", fecha="2026-09-10", desde="14:00"))
+    expect(page.locator(".free-until")).to_have_text("Free until 15:00")
+    expect(page.locator(".unavailable-time")).to_have_attribute("title", "Not available 15:00–16:00")
+    expect(page.locator(".unavailable-time")).to_be_visible()
+    assert not page.locator(".no-meetings").count() and "Acoustics" not in page.content()
+
+    site.run("approve", url.rpartition("/")[2], "--room", "A-49")
+    week = public_page(site, "/semana", grupo="Acoustics 01", fecha="2026-09-10")
+    assert week.texts(".entry-room") == ["A-47", "A-49"] and "A-48" not in week.response.text
+    assert not public_page(site, "/semana", aula="A-48", fecha="2026-09-10").count(".entry")
+    lecturer.goto("/mi-semana?fecha=2026-09-10")
+    assert lecturer.text("#day-2026-09-10").endswith("A-49 instead of A-48")
+
+
+def test_student_is_told_the_building_and_that_a_whole_class_is_cancelled(site, visit):
+    transaction = book(site, "Rhetoric", "Senate", "Tu 18-19")
+    site.run("room", "move", "Senate", "Study", "--on", "2026-09-01", "--reason", "Leak")
+    week = public_page(site, "/semana", grupo="Rhetoric 01", fecha="2026-09-01")
+    assert week.text(".entry em") == "Study (Library) instead of Senate (Hall)"
+    assert calendar_rooms(week, "2026-09-01") == ["Study (Library)"]
+    for link in ("#next-class strong a", ".entry a"):
+        page = visit.show(public_page(site, "/semana", grupo="Rhetoric 01"))
+        expect(page.locator(link)).to_contain_text("Senate (Hall)")
+        with page.expect_navigation():
+            page.locator(link).click()
+        expect(page.locator("h1")).to_have_text("Senate")
+
+    cancel(site, transaction, "--whole-term")
+    page = visit.show(public_page(site, "/semana", grupo="Rhetoric 01", fecha="2026-08-25"))
+    expect(page.locator("#sections li > span")).to_have_text("Rhetoric 01 Cancelled")
+    expect(page.locator(".entry em")).to_have_text(["Cancelled"])
+    assert public_page(site, "/buscar", q="rhetoric").texts("#classes p + div b")[0] == "Cancelled"

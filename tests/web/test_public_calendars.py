@@ -163,3 +163,37 @@ def test_names_from_the_address_stay_text(campus):
     name = "x\r\nBEGIN:VEVENT\r\nSUMMARY:Injected;\r\nEND:VEVENT"
     calendar = Calendar.from_ical(campus.get("/semana.ics", grupo=[ALGEBRA, name]).text)
     assert {event["SUMMARY"] for event in calendar.walk("VEVENT")} == {ALGEBRA}
+
+
+def uids(campus, **subject):
+    return {event["UID"] for event in campus.events(**subject) if "STATUS" not in event}
+
+
+def test_twin_gets_uids_of_its_own_and_keeps_them(campus):
+    first = uids(campus, aula="A1")
+    campus.move(ALGEBRA, "A1", "A2", {})
+    campus.add(ALGEBRA, "MO 08:00-10:00", transaction_id="twin")
+    twin = uids(campus, aula="A1")
+    assert (uids(campus, aula="A2"), len(twin - first)) == (first, 6)
+    assert uids(campus, programa="Algebra") == first | twin
+    campus.do(Release(ALGEBRA, 1, OPERATOR, "merged"))
+    assert uids(campus, programa="Algebra") == twin
+
+
+def test_uids_outlast_the_renaming_of_the_first_room(campus):
+    before = uids(campus, programa="Algebra")
+    rooms = tuple(room._replace(id="B1") if room.id == "A1" else room for room in ROOMS.rooms)
+    campus.do(OpenTerm("rename", TERM, rooms, OPERATOR, renamed=(("A1", "B1"),)))
+    assert uids(campus, programa="Algebra") == before
+
+
+def test_uids_do_not_reveal_the_room_that_a_draft_had_first(tmp_path):
+    def publish(name, first_room):
+        campus = StudentCampus(tmp_path / name)
+        campus.publish(False)
+        campus.add(ALGEBRA, "MO 08:00-10:00", needs=(first_room,))
+        campus.amend(ALGEBRA, {}, needs=("A3",))
+        campus.publish()
+        return uids(campus, aula="A3")
+
+    assert publish("one", "A1") == publish("other", "A2") != set()

@@ -31,6 +31,7 @@ from ops.services.calendars.class_bookings import announced_denials, course_book
 from ops.services.calendars.public_ids import find_public_id
 from ops.services.calendars.published_bookings import published_versions
 from ops.services.calendars.schedule_readers import schedule_reader
+from ops.text.meeting_notes import name_of_cancelled
 from projections.rooms.domain.meeting_times import format_time_of_day
 from projections.rooms.domain.origin import short_digest
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
@@ -140,7 +141,8 @@ def _notices(
             event = shown[request].former_event(day, (status.meeting.start, status.meeting.end), notice_counts[request])
             if event is not None:
                 # Some applications show a cancelled event like any other.
-                yield event._replace(is_cancelled=True, summary=f"{heading}: {event.summary}")
+                name = name_of_cancelled(history.booking_by_number(request))
+                yield event._replace(is_cancelled=True, summary=f"{heading}: {name}")
 
 
 def _notice_heading(status: MeetingStatus) -> str | None:

@@ -9,6 +9,7 @@ from ops.config.time_zone import today
 from ops.services.calendars.schedule_readers import schedule_reader
 from ops.text.class_links import class_link_in_words
 from ops.text.dates import date_in_words, meeting_in_words, meetings_in_words
+from ops.text.meeting_notes import name_of_cancelled
 from ops.text.meeting_times import prevent_line_breaks
 from ops.text.requests import named_rooms
 from ops.text.room_ranges import abbreviate_room_ids
@@ -21,7 +22,6 @@ from ops.web.views.date_fields import describe_breaks
 from ops.web.views.links import MEETING_PATH, day_url, meeting_url, url_with_query
 from ops.web.views.request_meetings import meeting_rows
 from ops.web.views.selected_meeting import SelectedMeeting, has_ended, selected_meeting
-from projections.rooms.domain.requested_dates import is_single_date
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CONFIRMED, DENIED, RELEASED
@@ -109,12 +109,7 @@ def _cancelled_after_move(history: RequestHistory, selected: SelectedMeeting) ->
 
 
 def _name_in_heading(booking: Booking) -> str:
-    """Name a cancelled exam or make-up class by its title, because the class whose name it has still meets."""
-    title = booking.requirements.title
-    is_cancelled_event = booking.reported_state == RELEASED and is_single_date(booking.at(0).requirements)
-    if is_cancelled_event and title not in booking.full_name:
-        return f"{title} ({booking.full_name})"
-    return booking.full_name
+    return name_of_cancelled(booking) if booking.reported_state == RELEASED else booking.full_name
 
 
 def _request_headline(

@@ -55,6 +55,10 @@ class MeetingSlot(NamedTuple):
     start: int
     end: int
 
+    @property
+    def times(self) -> tuple[int, int]:
+        return self.start, self.end
+
 
 class FormerMeeting(NamedTuple):
     slot: MeetingSlot
@@ -131,18 +135,17 @@ class FormerMeetings:
         """Yield the meetings that are no longer at their time and room on a date, the most recently seen first."""
         if len(self._versions) < 2:
             return
-        current_slots = self._versions[-1].slots_on(self._calendar, day)
-        current_times = {slot[1:] for slot in current_slots}
-        newer_slots = set(current_slots)
+        newer_slots = set(self._versions[-1].slots_on(self._calendar, day))
         found = []
         for index in reversed(range(len(self._versions) - 1)):
             slots = self._versions[index].slots_on(self._calendar, day)
-            # A meeting that has left its time is reported only in the rooms that it had last.
-            abandoned_times = {slot[1:] for slot in newer_slots} - current_times
             for slot in slots:
-                if slot in newer_slots or slot[1:] in abandoned_times or not self._needs_notice(index, slot, day):
+                if slot in newer_slots or not self._needs_notice(index, slot, day):
                     continue
-                if change := self._find_change(index, slot, day):
+                change = self._find_change(index, slot, day)
+                # A meeting that has left its time is reported only in the rooms that it had last.
+                has_left_room = any(newer.times == slot.times for newer in newer_slots)
+                if change is not None and (change.kind == MOVED or not has_left_room):
                     found.append((index, FormerMeeting(slot, change, self._versions[index].is_single_date)))
             newer_slots.update(slots)
         yield from self._mark_expected_rooms(found)
@@ -184,7 +187,8 @@ class FormerMeetings:
         if now == when:
             if slot.room is None or (slot.room in positions and request != self._booking.number):
                 return None
-            former_positions = {other.room for other in version.slots_on(self._calendar, day) if other[1:] == slot[1:]}
+            former_slots = version.slots_on(self._calendar, day)
+            former_positions = {other.room for other in former_slots if other.times == slot.times}
             positions = [position for position in positions if position not in former_positions] or positions
         rooms = tuple(self._booking.term.catalog.rooms[position] for position in positions)
         return MeetingChange(MOVED if now == when else RESCHEDULED, now, rooms, request)
@@ -260,14 +264,13 @@ class FormerMeetings:
     def _mark_expected_rooms(self, found: Sequence[tuple[int, FormerMeeting]]) -> Iterator[FormerMeeting]:
         """After several moves, readers expect a meeting in its class's usual room, or else where it was last."""
         usual_rooms = {room for room, _ in self._versions[-1].times_by_room}
-
-        def rank(index: int, meeting: FormerMeeting) -> tuple[bool, int]:
-            slots = [other.slot for other_index, other in found if other_index == index]
-            return any(slot.room in usual_rooms for slot in slots if slot[1:] == meeting.slot[1:]), index
-
+        best_ranks: dict[tuple[int, int], tuple[bool, int]] = {}
+        for index, (slot, _, _) in found:
+            rank = slot.room in usual_rooms, index
+            best_ranks[slot.times] = max(rank, best_ranks.get(slot.times, rank))
         for index, meeting in found:
-            best = max(rank(*pair) for pair in found if pair[1].slot[1:] == meeting.slot[1:])
-            yield meeting._replace(change=meeting.change._replace(is_expected_room=rank(index, meeting) == best))
+            _, expected_index = best_ranks[meeting.slot.times]
+            yield meeting._replace(change=meeting.change._replace(is_expected_room=index == expected_index))
 
 
 def times_without_rooms(booking: Booking) -> Times:
@@ -336,7 +339,7 @@ def _versions_of_denial(
         return [*earlier, listed]
     end_seqs = [denial.dismissed_seq]
     for other in reader.bookings_of_class(denial):
-        if other.number > denial.number:
+        if other.number > denial.number and not other.is_undone:
             # A request by hand that was denied too changes nothing until it is dismissed.
             is_listed = other.confirmed_seq or other.requirements.has_list_row
             end_seqs.append(other.number if is_listed else other.dismissed_seq)
