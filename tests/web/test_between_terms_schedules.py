@@ -212,7 +212,9 @@ def test_search_for_a_free_room_omits_what_the_year_has_booked_or_closed(site, a
 
 def test_saved_addresses_of_a_class_follow_the_calendar(site):
     results = public_page(site, NOVEMBER, "/buscar", q="Algebra A")
-    assert {link["href"] for link in results.find_all("#classes a")} == {"/horario/semana?grupo=Algebra+A"}
+    weeks = [f"/horario/semana?grupo=Algebra+A~{term}~1" for term in (FALL, SPRING)]
+    assert [link["href"] for link in results.find_all("#classes p a")] == weeks
+    assert [link["href"] for link in results.find_all(".add-class")] == [f"{week}&propio=si" for week in weeks]
     week = public_page(site, NOVEMBER, "/semana", grupo="Algebra A", periodo=FALL, fecha="2026-10-01")
     assert week.link("This week")["href"] == "/horario/semana?grupo=Algebra+A"
     assert week.link("Download")["href"] == "/horario/semana.ics?grupo=Algebra+A&completo=si"

@@ -67,7 +67,8 @@ def _render_limited_feed(events: Sequence[CalendarEvent], encoded: Sequence[byte
     free_bytes = FEED_BYTES_MAX - len(_render_icalendar((), name)) - _NOTICE_BYTES_MAX
     selected = set(select_nearest_events(events, list(map(len, encoded)), day, free_bytes))
     days = [events[position].day for position in selected]
-    first, last = min(days), max(days)
+    first = min(days)
+    last = max(days)
     # A calendar application does not state its user's language.
     description = f"Solo del {first} al {last} / Only from {first} to {last}"
     content = [encoded[position] for position in sorted(selected)]
