@@ -70,7 +70,7 @@ def test_every_documented_replication_rule_has_a_test_named_after_it() -> None:
         path.read_text(encoding="utf-8") for path in (ROOT / "tests/unit/es/replication").glob("test_*.py")
     )
     rules = re.findall(r"^### (R\d+b?) ", REPLICATION, re.MULTILINE)
-    assert len(rules) == 21
+    assert len(rules) == 22
     for rule in rules:
         assert f"def test_{rule.lower()}_" in sources, f"no test is called test_{rule.lower()}_…"
 

@@ -48,7 +48,7 @@ def add_reserve(path: Path | None, directory: Path, finish: bool) -> None:
     reserve and writes reserve.keys. Then pass that file to this command on each server's machine. Restart each
     machine's processes after its step, one machine at a time.
 
-    Until the reserve has the log, min_copies stays 1, so the reserve protects nothing yet. Run this command with
+    Until the reserve has the log, min_copies stays 1, so a booking can be on one disk. Run this command with
     --finish on every machine, and restart its server, to require two copies. Each step is safe to repeat.
 
     \b

@@ -95,3 +95,19 @@ def test_r20_shortage(shortage_since_us, is_heard, now_us, lacks_copies):
         primary.ack(B)
         primary.tracker.peers[B].heard_us = now_us
     assert changes.lacks_copies(primary.required, now_us) is lacks_copies
+
+
+@pytest.mark.parametrize(("now_us", "pending"), [(START_US, None), (LATE_US, C)], ids=["backup not late", "late"])
+def test_r22_the_reserve_joins_only_in_place_of_a_late_member(now_us, pending):
+    primary, changes = start(in_sync=(A, B), min_copies=2, reserve="c")
+    primary.ack(C, stamp=now_us)
+    changes.start_join_if_ready(C, False, now_us)
+    assert changes.pending == pending
+
+
+@pytest.mark.parametrize(("responding", "requested"), [([B, C], {A, B}), ([C], None)])
+def test_r22_only_a_backup_that_has_acknowledged_in_this_epoch_replaces_the_reserve(responding, requested):
+    primary, changes = start(min_copies=2, reserve="c")
+    for member in responding:
+        primary.ack(member)
+    assert changes.take_due_swap(primary.required, START_US) == requested

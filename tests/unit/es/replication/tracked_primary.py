@@ -21,9 +21,9 @@ LATE_US = START_US + TIMING.shrink_us + 1
 class Primary:
     """The node and the tracker of primary a. Its log has ten batches of one event, sealed at `START_US`."""
 
-    def __init__(self, in_sync=(A, B, C), commit_seq=10, min_copies=1):
+    def __init__(self, in_sync=(A, B, C), commit_seq=10, min_copies=1, reserve=None):
         log = MemoryLog(NodeIdentity(CLUSTER, *A))
-        self.node = node = DataNode(log, [Ledger()], TIMING, ClockReading(START_US, 0), None, min_copies)
+        self.node = node = DataNode(log, [Ledger()], TIMING, ClockReading(START_US, 0), None, min_copies, reserve)
         node.adopt(register(1, A, *in_sync), START_US)
         flights = deque()
         for seq in range(1, 11):

@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 import zmq
 
-from es.replication.messages import Heartbeat, Member, pack
+from es.replication.messages import Heartbeat, Member, Registered, WitnessClock, pack, unpack
 from nodes.config.cluster import single_host_config
-from nodes.process.loop import Loop
+from nodes.process.loop import Loop, read_clock
 from nodes.replication import witness_state_file
 from nodes.replication.datadir import create_data_directories, register_path
 from nodes.replication.witness import WitnessProcess
@@ -82,6 +82,21 @@ def test_only_the_connection_of_the_latest_message_counts_as_closed(witness):
     latest.close()
     witness.wait_for_input()
     assert witness.inputs == ["a", "a", "b", "a closed"]
+
+
+def test_clock_precedes_the_register_only_for_a_primary_that_has_yet_to_learn_its_epoch(witness):
+    dealer, core = witness.connect("a"), witness.process.core
+    del core.step  # use the real protocol
+    before_us = read_clock().wall_us
+    for epoch in (core.register.epoch, core.register.epoch - 1):
+        dealer.send(pack(Heartbeat("c", epoch, core.register.primary)))
+    replies = []
+    while sum(isinstance(reply, Registered) for reply in replies) < 2:
+        witness._loop.turn(witness.process)
+        while dealer.poll(0):
+            replies.append(unpack(dealer.recv()))
+    assert [type(reply) for reply in replies] == [Registered, WitnessClock, Registered]
+    assert before_us <= replies[1].wall_us <= read_clock().wall_us
 
 
 def test_close_is_read_before_a_new_connection_that_may_reuse_its_descriptor(witness):
