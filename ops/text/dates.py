@@ -3,6 +3,7 @@
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from datetime import date
+from functools import lru_cache
 from itertools import chain, groupby
 from typing import Final
 
@@ -33,6 +34,7 @@ _RANGES_MAX: Final = 3
 """Above this many date ranges, a weekly pattern such as "Mon 8:00–10:00" is easier to read."""
 
 
+@lru_cache(maxsize=1_024)  # schedules and searches repeat a few dates
 def date_in_words(day: date, translate: Translations, *, weekday: bool = False) -> str:
     """Format a date without its year: `October 12`, or `Monday, October 12`."""
     text = translate("dates.day", day=day.day, month=translate(f"months.{day.month}"))

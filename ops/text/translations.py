@@ -32,6 +32,7 @@ class Translations:
         self.language = language
         self.shows_internals = shows_internals
         self._tables = tables
+        self._html_without_fields: dict[str, Markup] = {}
 
     def __call__(self, key: str, /, **fields: object) -> str:
         """Return a translation as plain text, for JSON, CSV and similar output. Raises KeyError."""
@@ -39,8 +40,14 @@ class Translations:
 
     def translate_html(self, key: str, /, **fields: object) -> Markup:
         """Return a translation as HTML, with fields escaped and *emphasis* in bold. Raises KeyError."""
+        if not fields and key in self._html_without_fields:  # most of a page's texts
+            return self._html_without_fields[key]
         pattern = _template_to_html(self._message_template(key, fields))
-        return pattern.format(**self._format_fields(fields)) if "{" in pattern or "}" in pattern else pattern
+        if "{" in pattern or "}" in pattern:
+            return pattern.format(**self._format_fields(fields))
+        if not fields:
+            self._html_without_fields[key] = pattern
+        return pattern
 
     def for_operators(self, message: str | None) -> str:
         """Return an internal message, or "" if the reader could not act on it."""

@@ -139,6 +139,8 @@ class LoginRequiredMiddleware:
     def _authenticate(self, connection: HTTPConnection) -> SignedInUser | None:
         if name := proxy_user_name(connection):
             return self._user_sessions.user_for_proxy_name(name)
+        if not connection.cookies:  # most visitors; the cookie's name is slow to derive
+            return None
         return self._user_sessions.user_for_cookie(connection.cookies.get(cookie_name(connection), ""))
 
 
