@@ -199,7 +199,8 @@ def test_a_replacement_with_another_title_reaches_the_coordinator_and_the_studen
     page.get_by_label("Title").fill("Extra session")
     page.locator("#necesita").fill("")
     page.locator("[name=aula]:not([value=Study])").first.check()
-    press(page, "Ask for this room")
+    with page.expect_navigation(url=re.compile("/solicitudes/")):  # the form's script also changes the address
+        page.get_by_role("button", name="Ask for this room").click()
     request_url, link = page.url.partition("?")[0], f"Make-up for {course.name} · Replaces Wednesday, August 26"
     page.goto(meeting_url)
     expect(page.locator("#replacement")).to_contain_text("Awaiting approval")
@@ -217,10 +218,17 @@ def test_a_replacement_with_another_title_reaches_the_coordinator_and_the_studen
     coordinator.fill("Contact", "Porter")
     coordinator.submit()
     coordinator.submit()
+    number = request_url.rpartition("/")[2]
+    for old, new in (("08", "12"), ("12", "14")):
+        meeting = f"solicitud={number}&fecha=2026-08-27&hora={old}:00"
+        coordinator.goto(f"/reunion/horario?{meeting}&vista=1&dia=2026-08-27&desde={new}:00&hasta={new}:50")
+        coordinator.submit()
+    coordinator.click("Undo")
+    coordinator.submit()
     coordinator.goto(request_url)
     assert coordinator.text("#class-link").startswith(link) and coordinator.texts("#details dt") == ["Contact"]
-    entry = students_week(site, course.name).find(".entry", "Extra session").text()
-    assert "Make-up class" in entry and "A-58" in entry and "Single booking" not in entry
+    entry = students_week(site, course.name).find(".entry.is-single", "Extra session").text()
+    assert "Make-up class" in entry and "A-58" in entry and "12:00" in entry and "Single booking" not in entry
     for command in (("explain", "Extra session"), ("allocations",), ("room", "week", "A-58"), ("room", "list")):
         output = site.run(*command)
         assert link in output and "class_booking" not in output, command
@@ -289,7 +297,7 @@ def test_an_exam_names_one_of_two_namesakes(site, course, visit):
     labels = page.locator("#classes option").evaluate_all("options => options.map(option => option.value)")
     [label] = [each for each in labels if each == f"{course.name} · {site.cluster.config.faculty_names()[2]}"]
     page.locator("#clase").fill(label)
-    with page.expect_navigation():
+    with page.expect_navigation(url=re.compile("/reunion")):
         page.locator("#clase").press("Enter")
     expect(page.locator("#class-link")).to_have_text(f"Exam for {course.name}")
     rows = site.rows("allocations", "--program", course.name)

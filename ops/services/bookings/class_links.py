@@ -5,7 +5,13 @@ from ops.errors import REFUSED
 from ops.services.bookings.classes import can_have_exams, year_calendar
 from ops.services.errors import InvalidInput
 from ops.services.plans import Actor
-from projections.rooms.domain.requirements import CLASS_BOOKING, REPLACED_MEETING, NamedTexts, Requirements
+from projections.rooms.domain.requirements import (
+    CLASS_BOOKING,
+    REPLACED_MEETING,
+    NamedTexts,
+    parse_booking_number,
+    parse_replaced_meeting,
+)
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RequestHistory
 
@@ -13,7 +19,7 @@ from projections.rooms.history.store import RequestHistory
 def check_class_link(history: RequestHistory, actor: Actor, term: str, details: NamedTexts | None) -> None:
     """Check the details that a booking of `term` is to get. An empty text removes a detail, and is always valid."""
     texts = dict(details or ())
-    if (text := texts.get(REPLACED_MEETING)) and Requirements(details=details or ()).replaced_meeting is None:
+    if (text := texts.get(REPLACED_MEETING)) and parse_replaced_meeting(text) is None:
         raise InvalidInput("details", "invalid_input.replaced_meeting", {"text": text})
     if number := texts.get(CLASS_BOOKING):
         require_class_in_term(require_class(history, actor, number), term)
@@ -24,7 +30,7 @@ def require_class(history: RequestHistory, actor: Actor, number: str) -> Booking
 
     The booking may have ended, because an import can replace it while a form is open.
     """
-    booking = history.find_booking(Requirements(details=((CLASS_BOOKING, number),)).class_booking)
+    booking = history.find_booking(parse_booking_number(number))
     if booking is not None and not can_have_exams(history, booking):
         booking = None
     if actor.owner:

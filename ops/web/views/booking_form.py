@@ -42,7 +42,7 @@ from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, so
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.periods import NEVER, Times, union
 from projections.rooms.domain.requested_dates import resolve_dates, span_on_date
-from projections.rooms.domain.requirements import CLASS_BOOKING, REPLACED_MEETING, Requirements
+from projections.rooms.domain.requirements import CLASS_BOOKING, REPLACED_MEETING, Requirements, parse_replaced_meeting
 from projections.rooms.domain.series import Series
 from projections.rooms.domain.taken_dates import may_have_taken_dates
 from projections.rooms.domain.term_calendar import Occurrence, requested_times
@@ -260,9 +260,9 @@ class BookingForm:
 
     @property
     def _replaced_meeting_detail(self) -> dict[str, str]:
-        """The field is hidden, so a user could not correct a damaged link's value."""
-        detail = REPLACED_MEETING, self._form_values["recupera"]
-        return dict([detail]) if Requirements(details=(detail,)).replaced_meeting else {}
+        """An invalid value is dropped, because the field is hidden and the user could not correct it."""
+        text = self._form_values["recupera"]
+        return {REPLACED_MEETING: text} if parse_replaced_meeting(text) else {}
 
     @property
     def first_meeting_in_room(self) -> Occurrence:

@@ -217,17 +217,12 @@ class Requirements(NamedTuple):
     @property
     def class_booking(self) -> int:
         """The number in the detail CLASS_BOOKING, or 0. The servers only store it, so it may name no class."""
-        text = dict(self.details).get(CLASS_BOOKING, "")
-        return int(text) if text.isascii() and text.isdecimal() and len(text) < 16 else 0
+        return parse_booking_number(dict(self.details).get(CLASS_BOOKING, ""))
 
     @property
     def replaced_meeting(self) -> Occurrence | None:
         """The meeting in the detail REPLACED_MEETING, if that is valid."""
-        try:
-            day, start, end = parse_dated_span(dict(self.details)[REPLACED_MEETING])
-        except KeyError, ValueError:
-            return None
-        return Occurrence(parse_date(day), start, end)
+        return parse_replaced_meeting(dict(self.details).get(REPLACED_MEETING, ""))
 
     @property
     def further_names(self) -> tuple[str, ...]:
@@ -332,3 +327,19 @@ def parse_dated_span(text: str) -> DatedSpan:
     day, _, times = text.partition(" ")
     start, end = parse_meeting_times([f"{DAYS[0]} {times}"])
     return str(parse_date(day)), start * SLOT_MINUTES, end * SLOT_MINUTES
+
+
+def parse_booking_number(text: str) -> int:
+    """Return 0, which no booking has, for a text that is not a number."""
+    return int(text) if text.isascii() and text.isdecimal() and len(text) < 16 else 0
+
+
+def parse_replaced_meeting(text: str) -> Occurrence | None:
+    """Parse the detail REPLACED_MEETING, or return None if it is empty or invalid."""
+    if not text:
+        return None
+    try:
+        day, start, end = parse_dated_span(text)
+    except ValueError:
+        return None
+    return Occurrence(parse_date(day), start, end)

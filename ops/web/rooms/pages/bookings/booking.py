@@ -49,7 +49,7 @@ from projections.rooms.commands import ACCEPTED, NOT_FREE, UNAVAILABLE, Proposal
 from projections.rooms.domain.catalog import LAB, Catalog
 from projections.rooms.domain.meeting_times import DAYS
 from projections.rooms.domain.name_matching import distinct_names
-from projections.rooms.domain.requirements import CLASS_BOOKING
+from projections.rooms.domain.requirements import CLASS_BOOKING, parse_booking_number
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.years import first_day_in_name
 from projections.rooms.history.booking import Booking
@@ -60,7 +60,6 @@ from projections.rooms.queries.years import is_year, open_years
 
 WAITING: Final = f"{BOOKING_PATH}/espera"
 _VALUE_CHARS_MAX: Final = 500
-_NUMBER_CHARS_MAX: Final = 15
 _LIST_CHARS_MAX: Final = 10_000
 _CHOSEN_LAST: Final = "titulo", "aula"
 """The fields whose absence is not reported until the form is submitted."""
@@ -128,12 +127,12 @@ def build_routes(
         return next((each for each in history.bookings_with_id(transaction_id) if owner in ("", each.owner)), None)
 
     def find_booking(text: str) -> Booking | None:
-        number = text[:_NUMBER_CHARS_MAX]
-        return history.find_booking(int(number)) if number.isascii() and number.isdecimal() else None
+        return history.find_booking(parse_booking_number(text))
 
     def check_own_class(request: Request, number: str, term: str, form: BookingForm) -> Booking | None:
         """Return the class for which a requester asks, if they teach it, and add any error to the form."""
-        person, own_class = signed_in_user(request), None
+        person = signed_in_user(request)
+        own_class = None
         if person.is_requester and number:
             try:
                 own_class = require_class(history, person.actor, number)
