@@ -290,6 +290,7 @@ class Term:
 
 
 def check_page_and_feed(history, account, timetable):
+    timetable = [(day, hour, room and f"{room} (A)") for day, hour, room in timetable]
     listed = [(meeting.day, meeting.start // 60) for meeting, _ in personal_meetings(history, account)]
     assert listed == sorted(each[:2] for each in timetable)
     week = PersonalWeek(history, account, FIRST_DAY, TEXTS)

@@ -189,6 +189,8 @@ def test_cancellations_stay_where_students_saw_the_meeting(site, visit):
         with page.expect_navigation():
             page.get_by_role("link", name="Next week").click()
         expect(page.locator(".entry em")).to_have_text(notes)
+    room = public_page(site, "/semana", aula="A-43", fecha="2026-09-17")
+    assert room.text(".entry em") == "Cancelled" and "Optics" not in room.response.text
 
 
 def test_cancelled_exam_is_not_taken_for_its_class(site, visit):

@@ -67,7 +67,9 @@ def test_undo_keeps_the_meetings_that_took_place(site, browse, term, import_list
     page.submit()
     assert "Health" in page.text("#no_room")
     assert "Health" in browse(f"/aulas?periodo={term}&fecha=2026-10-19").text("#schedule")
-    assert "Health" not in browse(f"/aulas?periodo={term}&fecha=2026-10-26").text("#schedule")
+    later = browse(f"/aulas?periodo={term}&fecha=2026-10-26")
+    assert "Health" not in "".join(later.texts(".entry:not(.is-changed)"))
+    assert "Health" in later.text(".entry.is-changed")
 
 
 def test_undo_of_the_import_names_the_offer_that_stays(browse, term, import_list, open_denial):

@@ -100,7 +100,8 @@ def test_students_find_a_resit_in_their_timetable_until_the_import_is_undone(sit
 
     page.click("Undo the import")
     page.submit()
-    assert not visit_as_student(f"{timetable}&fecha=2027-01-12").count(".entry")
+    week = visit_as_student(f"{timetable}&fecha=2027-01-12")
+    assert (week.texts(".entry b"), week.texts(".entry em")) == (["Resit"], ["Cancelled"])
 
 
 def test_the_next_terms_resits_leave_the_earlier_ones_alone(site, browse):

@@ -48,8 +48,10 @@ def test_denied_section_stays_the_same_for_visitors_until_it_is_dismissed(site, 
     assert after[1].headers["ETag"] == before[1].headers["ETag"]
     site.run("dismiss", "Huge A", "--reason", "online")
     site.wait_for_newest_event()
-    assert visitor.get(PATHS[0]).status == 404
-    assert "BEGIN:VEVENT" not in visitor.get(PATHS[1]).text
+    visitor.goto(PATHS[0])
+    assert set(visitor.texts(".entry em")) == {"No longer listed"}
+    events = Calendar.from_ical(visitor.get(PATHS[1]).content).walk("VEVENT")
+    assert {event.get("STATUS") for event in events} == {"CANCELLED"}
 
 
 def test_staff_get_no_dead_links_for_a_course_without_a_room(site, tmp_path):

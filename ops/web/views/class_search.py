@@ -163,7 +163,8 @@ def _visible_bookings(history: RequestHistory, bookings: list[Booking], audience
 
 def _is_reported_as_cancelled(context: ScheduleContext, booking: Booking) -> bool:
     """Return whether a booking was released, and the week still marks its next meeting as cancelled."""
-    if booking.state != RELEASED:
+    # Visitors no longer see the title of a request that was released.
+    if booking.state != RELEASED or booking.owner:
         return False
     day = min((day for day in _meeting_days(booking, booking.hours) if day >= context.today), default=None)
     parts = [] if day is None else context.schedule.meetings_of_requests([booking.number], day)

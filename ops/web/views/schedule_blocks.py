@@ -23,6 +23,7 @@ from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
 from projections.rooms.domain.name_matching import search_key
 from projections.rooms.domain.section_titles import further_sections_with_titles
 from projections.rooms.domain.term_rules import FACULTY_ROLE
+from projections.rooms.history.columns import RELEASED
 from projections.rooms.queries.dated_schedule import DatedSchedule, RoomDay, ScheduledClosure, ScheduledMeeting
 from projections.rooms.queries.former_meetings import MOVED
 from projections.rooms.queries.meeting_status import MeetingStatus, meeting_statuses
@@ -155,8 +156,16 @@ class BlockBuilder:
     def _is_hidden(self, meeting: ScheduledMeeting) -> bool:
         return meeting.is_held and self.audience.is_public and not self.audience.owns(meeting)
 
+    def _is_title_withdrawn(self, meeting: ScheduledMeeting) -> bool:
+        """A requester who releases a booking takes its title off the rooms' public pages."""
+        if meeting.change is None or not meeting.owner or not self.audience.is_public or self.audience.owns(meeting):
+            return False
+        return self.schedule.booking_of(meeting).state == RELEASED
+
     def matches_search(self, meeting: ScheduledMeeting) -> bool:
         """Return whether the searched text occurs in what the audience may know about a meeting."""
+        if self._is_title_withdrawn(meeting):
+            return False
         requirements = meeting.requirements
         texts = [meeting.name, *further_sections_with_titles(requirements), requirements.title]
         if matches_all_words(self.search_text, texts):
@@ -171,10 +180,12 @@ class BlockBuilder:
     ) -> list[Block]:
         """Return a room's day in order of time. `wanted` is a free interval that gets a slot of its own."""
         meetings = self.visible_meetings(room_day.meetings)
-        blocks = [
-            self.build_meeting_block(meeting, room, _conflicting_meeting_names(meeting, meetings))
-            for meeting in meetings
-        ]
+        blocks = []
+        for meeting in meetings:
+            block = self.build_meeting_block(meeting, room, _conflicting_meeting_names(meeting, meetings))
+            if self._is_title_withdrawn(meeting):
+                block = block._replace(label=self.translate("schedule.booking"), details=())
+            blocks.append(block)
         blocks += [self._closure_block(closure, room) for closure in room_day.closures]
         blocks += map(self._unnamed_request_block, filter(self._is_hidden, room_day.meetings))
         unbookable_times = sorted(self.limits.unbookable_times(room, day))
