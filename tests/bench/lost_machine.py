@@ -49,7 +49,9 @@ def lost_machine(
             path.write_text(path.read_text().replace("public_timetable = false", "public_timetable = true"))
         cluster.start_all()
         for words in term_commands(cluster.machines.home("a") / "cluster", rooms, courses, sections):
-            cluster.machines.run("a", shlex.join(["aulario", *words]))
+            result = cluster.machines.attempt("a", shlex.join(["aulario", *words]))
+            if result.returncode not in (0, 1) or not result.stdout:  # a real list has some rows that are refused
+                raise click.ClickException(f"aulario {words[0]} failed: {result.stderr}")
         cluster.apply_kernel_settings()
         address, port = cluster.start_load_balancer()
         site = Site(HOST, port, client_context(), address)
@@ -62,6 +64,7 @@ def lost_machine(
 
 
 async def _measure(cluster: ProductionCluster, site: Site, rate: float, seconds: int, random: Random) -> dict[str, Any]:
+    assert cluster.token is not None, "`start_all` creates it"
     students = Students(site, await imported_sections(site, cluster.token, TERM))
     async with asyncio.TaskGroup() as tasks:
         tasks.create_task(students.rush(rate, seconds, random))
@@ -72,6 +75,7 @@ async def _measure(cluster: ProductionCluster, site: Site, rate: float, seconds:
     return {
         "requests": len(latencies_ms),
         "failed": error_count,
+        "status_503": students.tally.statuses[503],
         "p50_ms": round(median(latencies_ms), 1),
         "over_1_s": sum(latency_ms > 1_000 for latency_ms in latencies_ms),
         "slowest_ms": round(max(latencies_ms)),
