@@ -38,5 +38,9 @@ def _is_building_implied(room_id: str, building: str) -> bool:
     if building == NO_BUILDING:
         return True
     # Whole words and numbers are compared, because "Hall 2" is not in building A, nor "210" in building 1.
-    room_words, building_words = (_LETTERS_OR_DIGITS.findall(fold_for_search(text)) for text in (room_id, building))
-    return f" {' '.join(building_words)} " in f" {' '.join(room_words)} "
+    return _spaced_words(building) in _spaced_words(room_id)
+
+
+def _spaced_words(text: str) -> str:
+    words = _LETTERS_OR_DIGITS.findall(fold_for_search(text))
+    return f" {' '.join(words)} "
