@@ -48,6 +48,8 @@ class InvariantChecker:
         """
         self.committed: dict[int, Batch] = {}
         self.committed_seq = 0
+        self._committed_seq_by_epoch: dict[int, int] = {}
+        """The last event that each epoch committed."""
         self._hash_by_first_seq: dict[int, bytes] = {}
         self.born: dict[tuple[int, int], bytes] = {}
         """The hash of each batch that was created, by epoch and first sequence number."""
@@ -91,11 +93,13 @@ class InvariantChecker:
             )
 
     def on_primary(self, node: str, epoch: int, replica: Replica) -> None:
-        """Check that an epoch has only one primary (I1) and that the new primary has all committed batches (I4)."""
+        """Check that an epoch has only one primary (I1) and that the new primary has all earlier commits (I4)."""
         if self.primary_of.setdefault(epoch, node) != node:
             raise InvariantViolation("I1", f"{self.primary_of[epoch]} and {node} both lead epoch {epoch}")
-        seq = self.committed_seq  # in a hash chain, the last committed batch covers all earlier ones
-        if self.committed and replica.node.chain.hash_at(seq) != self.committed[seq].hash:
+        # A server that was paused may learn of its epoch after a later one has committed. It cannot commit (R1).
+        earlier_seqs = (seq for other, seq in self._committed_seq_by_epoch.items() if other <= epoch)
+        seq = max(earlier_seqs, default=0)  # in a hash chain, the last committed batch covers all earlier ones
+        if seq and replica.node.chain.hash_at(seq) != self.committed[seq].hash:
             raise InvariantViolation("I4", f"{node} leads epoch {epoch} without committed seq {seq}")
 
     def on_batch(self, batch: Batch, read_us: int) -> None:
@@ -108,11 +112,13 @@ class InvariantChecker:
         if self.born.setdefault((batch.epoch, batch.first_seq), batch.hash) != batch.hash:
             raise InvariantViolation("I2", f"two different batches have epoch {batch.epoch} and seq {batch.first_seq}")
 
-    def on_committed(self, node: str, batches: Iterable[Batch]) -> None:
-        """Check that all servers commit the same history (I2, I4)."""
+    def on_committed(self, node: str, epoch: int, batches: Iterable[Batch]) -> None:
+        """Check that all servers commit the same history (I2, I4). `epoch` is the node's current one."""
         for batch in batches:
             last_seq = batch.last_seq
             self.committed.setdefault(last_seq, batch)
+            if last_seq > self.committed_seq:
+                self._committed_seq_by_epoch[epoch] = last_seq
             self.committed_seq = max(self.committed_seq, last_seq)
             if self._hash_by_first_seq.setdefault(batch.first_seq, batch.hash) != batch.hash:
                 raise InvariantViolation("I4", f"{node} committed a different batch at seq {batch.first_seq}")

@@ -458,7 +458,8 @@ class SimulatedCluster(SimulatedWorld):
             self.send(node.name, effect.node, self._deliver, effect.message, node.name)
 
     def _handle_commit(self, node: SimulatedNode, committed: Committed) -> None:
-        self.checker.on_committed(node.name, committed.batches)
+        assert node.replica is not None
+        self.checker.on_committed(node.name, node.replica.node.epoch, committed.batches)
         self.on_committed(node, committed)
         self._restore_if_due(node)
 
