@@ -51,8 +51,7 @@ class ProgressTracker:
         highest_acked_seq: Each member's highest acknowledgement in any epoch of this period as primary.
         departed: The backups that have stopped (R12), each with the stamp of the last beacon before that became known.
         timeouts_start_us: No backup is late for the time before this: an earlier epoch, or a pause of the primary.
-        has_excluded_backup: Whether a running backup cannot take part until the next epoch, because it has promised
-            that epoch, or its disk was believed to be replaced (R20).
+        promising_servers: The backups that seem to have promised the next epoch (R20).
     """
 
     def __init__(self, node: DataNode, flights: deque[InFlightBatch], now_us: int) -> None:
@@ -67,7 +66,8 @@ class ProgressTracker:
         assert self._node.register is not None
         self.peers: dict[Member, PeerProgress] = {}
         self._replaced: set[Member] = set()
-        self.has_excluded_backup = False
+        self._has_replaced_disk_returned = False
+        self.promising_servers: set[str] = set()
         self.timeouts_start_us = now_us
         self._refill_position = 0
         # A backup may have stopped while the swap for this epoch was under way, and must still be removed (R12).
@@ -99,7 +99,8 @@ class ProgressTracker:
             }
         if member in self._replaced:
             node.count_ignored("disk replaced")
-            self.has_excluded_backup = True  # unless the message was delayed, an operator has put the old disk back
+            # Unless the message was delayed, an operator has put the old disk back.
+            self._has_replaced_disk_returned = True
             return None
         return peer
 
@@ -128,6 +129,8 @@ class ProgressTracker:
         self.record_ack(ack.member, peer, ack.durable_seq, ack.hash)
         peer.beacon_us = max(peer.beacon_us, ack.sent_us)
         peer.applied_seq = max(peer.applied_seq, ack.applied_seq)
+        # A backup's reply to a delayed message of an earlier epoch looks like a promise, but it goes on acknowledging.
+        self.promising_servers.discard(ack.member.node)
         # Only a later beacon shows that a departed backup is running. Earlier acknowledgements may have been queued.
         if ack.sent_us > self.departed.get(ack.member, NUMBER_END):
             del self.departed[ack.member]
@@ -142,6 +145,11 @@ class ProgressTracker:
         return self._refill_position > previous_position
 
     # -- queries
+
+    @property
+    def has_excluded_backup(self) -> bool:
+        """Whether a running backup cannot take part until the next epoch, because of a promise or a replaced disk."""
+        return bool(self.promising_servers) or self._has_replaced_disk_returned
 
     def acked_seqs(self) -> dict[Member, int]:
         """Return each member's acknowledged sequence number, omitting members whose disk was replaced."""

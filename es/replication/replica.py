@@ -419,7 +419,7 @@ class Replica:
                 self.node.count_ignored("outdated")
                 self._on_epoch_hint(message.epoch, now)
                 if self.leading is not None and message.epoch == self.node.epoch:
-                    self.leading.tracker.has_excluded_backup = True
+                    self.leading.tracker.promising_servers.add(sender)
             case Leaving():
                 self._on_leaving(message, sender, now)
             case WallClock(_, epoch):

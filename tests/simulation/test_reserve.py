@@ -146,7 +146,7 @@ def test_reserve_reports_its_state():
     assert state_after(1_000_000) is ReserveState.IN_SYNC
 
 
-@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in (3, 4, 6))])
+@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in (3, 4, 6, 100_171))])
 def test_a_cluster_with_a_reserve_survives_random_faults_and_the_loss_of_each_machine(seed):
     schedule = ReserveSchedule(seed)
     schedule.run()

@@ -28,9 +28,10 @@ def test_r3_late_members_are_removed_unless_too_few_would_remain(
     min_copies, responding, has_excluded_backup, requested
 ):
     primary, changes = start(min_copies=min_copies)
-    primary.tracker.has_excluded_backup = has_excluded_backup
     for member in responding:
         primary.ack(member, stamp=LATE_US)
+    if has_excluded_backup:
+        primary.tracker.promising_servers.add("c")
     assert changes.take_due_swap(primary.required, LATE_US) == requested
 
 

@@ -56,6 +56,15 @@ def test_r12_only_a_later_beacon_shows_that_a_departed_backup_runs(stamp, late_m
     assert primary.tracker.find_late_members(primary.required, START_US) == late_members
 
 
+def test_a_backup_that_acknowledges_has_not_promised_the_next_epoch():
+    primary = Primary()
+    primary.tracker.promising_servers.add("c")
+    primary.ack(B)
+    assert primary.tracker.has_excluded_backup
+    primary.ack(C)
+    assert not primary.tracker.has_excluded_backup
+
+
 def test_a_new_epoch_keeps_only_the_highest_acknowledgements_and_departed_members_in_sync():
     primary = Primary()
     tracker = primary.tracker
