@@ -21,7 +21,7 @@ from ops.commands.terminal.output import output_option, print_rows
 from ops.config.directory import config_path
 from ops.text.output_formats import JSON, TABLE
 from tests.bench.first_morning import LIST_FILE, TERM, require_both_lists, term_commands
-from tests.bench.students import Site, Students, imported_sections
+from tests.bench.students import NO_RESPONSE, Site, Students, imported_sections
 from tests.certificates import client_context
 from tests.links.production import ProductionCluster, installed_cluster
 from tests.web.nginx import HOST
@@ -76,6 +76,7 @@ async def _measure(cluster: ProductionCluster, site: Site, rate: float, seconds:
         "requests": len(latencies_ms),
         "failed": error_count,
         "status_503": students.tally.statuses[503],
+        "unanswered": students.tally.statuses[NO_RESPONSE],
         "p50_ms": round(median(latencies_ms), 1),
         "over_1_s": sum(latency_ms > 1_000 for latency_ms in latencies_ms),
         "slowest_ms": round(max(latencies_ms)),
