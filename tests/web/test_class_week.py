@@ -19,6 +19,8 @@ GEO 210,,Final exam,310,2026-11-26,09:00,10:00
 GEO 210,B,Quiz,30,2026-11-27,09:00,10:00
 ART 100,,Portfolio review,70,2026-11-25,09:00,10:00
 """
+ENDS_EARLY = "--until", "2026-09-30"
+"""The tests share a term, and one counts the meetings that a break in October cancels."""
 
 
 @pytest.fixture(scope="module")
@@ -172,7 +174,9 @@ def cancel(site, transaction, *options):
 
 
 def test_cancellations_stay_where_students_saw_the_meeting(site, visit):
-    first = book(site, "Optics", "A-41", "Tu 11-12", "--from", "2026-09-01", "--account", "olga@example.edu")
+    first = book(
+        site, "Optics", "A-41", "Tu 11-12", "--from", "2026-09-01", *ENDS_EARLY, "--account", "olga@example.edu"
+    )
     cancel(site, first, "--on", "2026-09-01")
     site.run("room", "move", "A-41", "A-42", "--from", "2026-09-02", "--reason", "Noise")
     site.run("change", first, "--on", "2026-09-15", "--when", "2026-09-16 11-12")
@@ -194,7 +198,7 @@ def test_cancellations_stay_where_students_saw_the_meeting(site, visit):
 
 
 def test_cancelled_exam_is_not_taken_for_its_class(site, visit):
-    book(site, "Statics", "A-44", "We 11-12")
+    book(site, "Statics", "A-44", "We 11-12", *ENDS_EARLY)
     book(site, "Statics", "A-45", "2026-09-09 15-16", "--detail", "title=Statics quiz")
     site.run("room", "move", "A-45", "A-46", "--on", "2026-09-09", "--reason", "Noise")
     staff = site.browse("/aulas/buscar?q=statics+quiz", language="en")
@@ -216,7 +220,7 @@ def test_cancelled_exam_is_not_taken_for_its_class(site, visit):
 
 
 def test_requested_room_is_unavailable_and_is_forgotten_after_an_approval_elsewhere(site, visit):
-    book(site, "Acoustics", "A-47", "Mo 12-13", "--account", "ivo@example.edu")
+    book(site, "Acoustics", "A-47", "Mo 12-13", *ENDS_EARLY, "--account", "ivo@example.edu")
     lecturer = linked_requester(site, "ivo@example.edu")
     url = ask(lecturer, "A-48", "Acoustics 01", fecha="2026-09-10", desde="15:00", hasta="16:00")
     page = visit.show(public_page(site, "", q="A-48", fecha="2026-09-10", desde="14:00"))
