@@ -2,7 +2,7 @@
 
 import asyncio
 import time
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from typing import Final
 
@@ -12,6 +12,7 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 WAITING_MAX: Final = 256
 PAUSE_MAX_S: Final = 0.05
+LONG_WAIT_S: Final = 1
 
 
 class RenderThrottle:
@@ -39,14 +40,18 @@ class RenderThrottle:
 
         return end_priority
 
-    async def run(self, render: Callable[[], Response]) -> Response:
-        """Render a page in its turn. Raises a 503 if too many requests are waiting."""
+    async def run(self, render: Callable[[], Response], is_disconnected: Callable[[], Awaitable[bool]]) -> Response:
+        """Render a page in its turn, unless its client has left. Raises a 503 if too many requests are waiting."""
         if self._waiting_count >= WAITING_MAX:
             raise HTTPException(503)
         self._waiting_count += 1
+        arrived_s = time.monotonic()
         try:
             async with self._render_lock:
                 await self._pause_for_priority()
+                # nginx repeats a request that has waited too long. Rendering both would double an overload.
+                if time.monotonic() - arrived_s > LONG_WAIT_S and await is_disconnected():
+                    return Response(status_code=503)
                 start_s = time.monotonic()
                 try:
                     return render()

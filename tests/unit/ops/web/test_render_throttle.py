@@ -26,12 +26,16 @@ def clock(monkeypatch):
     return clock
 
 
+async def stays_connected():
+    return False
+
+
 async def render_for(throttle, clock, seconds):
     def render():
         clock.now_s += seconds
         return Response()
 
-    await asyncio.wait_for(throttle.run(render), WITHIN_S)
+    await asyncio.wait_for(throttle.run(render, stays_connected), WITHIN_S)
 
 
 async def is_paused(page):
@@ -52,7 +56,7 @@ def test_page_pauses_until_the_response_to_staff_begins(clock, path, has_priorit
             await asyncio.Event().wait()
 
         await render_for(throttle, clock, HOUR_S)
-        page = asyncio.create_task(throttle.run(Response))
+        page = asyncio.create_task(throttle.run(Response, stays_connected))
         app = StaffPriorityMiddleware(stream, throttle, "/horario")
         request = asyncio.create_task(app({"type": "http", "path": path}, None, asyncio.Queue().put))
         assert await is_paused(page) == has_priority
@@ -68,14 +72,29 @@ def test_pauses_use_up_the_time_that_rendering_has_earned(clock):
         throttle = RenderThrottle()
         await render_for(throttle, clock, 5 * HOUR_S)  # earns only the maximum
         end_priority = throttle.begin_priority()
-        page = asyncio.create_task(throttle.run(Response))
+        page = asyncio.create_task(throttle.run(Response, stays_connected))
         assert await is_paused(page)
         clock.now_s += HOUR_S
         end_priority()
         await page
 
         throttle.begin_priority()
-        assert not await is_paused(asyncio.create_task(throttle.run(Response)))
+        assert not await is_paused(asyncio.create_task(throttle.run(Response, stays_connected)))
+
+    asyncio.run(scenario())
+
+
+def test_page_is_not_rendered_if_its_client_has_left_the_queue(clock):
+    async def has_left():
+        return True
+
+    async def scenario():
+        throttle = RenderThrottle()
+        slow_page = asyncio.create_task(render_for(throttle, clock, HOUR_S))
+        await asyncio.sleep(0)
+        pages = await asyncio.gather(throttle.run(Response, has_left), throttle.run(Response, stays_connected))
+        await slow_page
+        assert [page.status_code for page in pages] == [503, 200]
 
     asyncio.run(scenario())
 
@@ -85,7 +104,7 @@ def test_visitors_beyond_the_queue_are_refused(monkeypatch):
     throttle = RenderThrottle()
 
     async def get(*texts):
-        pages = (throttle.run(partial(Response, text)) for text in texts)
+        pages = (throttle.run(partial(Response, text), stays_connected) for text in texts)
         return await asyncio.gather(*pages, return_exceptions=True)
 
     async def scenario():

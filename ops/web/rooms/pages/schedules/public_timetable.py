@@ -111,7 +111,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
 
 
 async def _render_in_turn(request: Request, render: Callable[[], Response]) -> Response:
-    return await server.get_site_context(request).render_throttle.run(render)
+    return await server.get_site_context(request).render_throttle.run(render, request.is_disconnected)
 
 
 def _read_static_file(path: Path) -> Response:
