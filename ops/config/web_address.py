@@ -23,7 +23,7 @@ def is_reserve_machine(config: ClusterConfig) -> bool:
 
 
 def refuse_on_reserve_machine(config: ClusterConfig) -> None:
-    """Raise ConfigError on the reserve's machine, where no web interface would forward a change of grants."""
+    """Raise ConfigError on the reserve's machine, which serves no pages, sends no mail, and must lack their secrets."""
     if is_reserve_machine(config):
         names = " or ".join(server.name for server in config.servers if server.has_web_interface)
         raise ConfigError("", f"the reserve's machine has no web interface; run this command on machine {names}")

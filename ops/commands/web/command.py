@@ -148,6 +148,7 @@ def link(directory: Path, principals: tuple[Principal, ...], name: str | None) -
     """
     directory = directory.absolute()
     config = config_in_force(directory)
+    refuse_on_reserve_machine(config)
     if REQUESTER in principals or name is not None:
         if set(principals) != {REQUESTER} or name is None:
             raise click.UsageError("--as requester and --name need each other, and allow no other --as")

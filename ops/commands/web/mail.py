@@ -11,6 +11,7 @@ from ops.commands.terminal.options import cluster_options
 from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions
 from ops.config.directory import load_next_start_config
+from ops.config.web_address import refuse_on_reserve_machine
 from ops.errors import REFUSED, OperationError
 from ops.services.logged_settings import current_configuration
 from ops.text.formatting import printable_text
@@ -43,6 +44,7 @@ def send_test_message(address: str, cluster: ClusterOptions) -> None:
     if not is_mail_address(address):
         raise click.BadParameter("must be one address, such as you@example.edu", param_hint="ADDRESS")
     config = current_configuration(cluster)
+    refuse_on_reserve_machine(config)
     # The file may have an edit that no web interface has applied yet.
     settings = (config if cluster.config_file else load_next_start_config(cluster.directory.absolute())).mail
     if settings is None:

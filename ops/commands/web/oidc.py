@@ -14,6 +14,7 @@ from ops.commands.cluster.grants import open_grant_log
 from ops.commands.terminal.options import directory_option
 from ops.commands.terminal.wrapping import echo
 from ops.config.directory import config_path, load_next_start_config
+from ops.config.web_address import refuse_on_reserve_machine
 from ops.errors import REFUSED, USAGE, OperationError
 lazy from ops.config.certificate import load_certificate
 lazy from ops.web.authentication import UserSessions
@@ -36,6 +37,7 @@ def oidc(directory: Path) -> None:
     """
     directory = directory.absolute()
     config = load_next_start_config(directory)
+    refuse_on_reserve_machine(config)
     settings = config.web.oidc
     if settings is None:
         remedy = "add it, with issuer, client_id, url and domains"
@@ -55,7 +57,7 @@ def oidc(directory: Path) -> None:
             generate_session_key().save(directory)
             click.echo(f"created {directory / SESSION_KEY_FILE}")
             if spans_machines(config):
-                echo("next: copy this key and the client secret to every other server's machine", err=True)
+                echo("next: copy this key and the client secret to every other machine with pages", err=True)
         click.echo(f"session key: {sessions.load_key().fingerprint}")
         sessions.require_log()
     except SignInUnavailable as error:
