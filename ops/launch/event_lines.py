@@ -203,7 +203,9 @@ class _Copies:
         elif self._reserve and previous_in_sync - current_in_sync == self._reserve:
             text = f"the reserve is no longer in sync: {_format_server_names(current_in_sync)} store new events"
         elif self._reserve and current_in_sync - previous_in_sync == self._reserve:
-            text = f"the reserve is in sync: {_format_server_names(current_in_sync)} store new events"
+            replaced = previous_in_sync - current_in_sync
+            change = f"replaces {_format_server_names(replaced)}" if replaced else "is in sync"
+            text = f"the reserve {change}: {_format_server_names(current_in_sync)} store new events"
         elif lost_names := previous_in_sync - current_in_sync:
             text = (
                 f"copy on {_format_server_names(lost_names)} lost: "

@@ -174,7 +174,7 @@ def test_resting_reserve_is_no_lost_copy():
     assert console.poll("abc", seconds=2 * REJOIN_WITHIN_S) == []
     console.epochs.append(epoch(4, "grow", "a", "ac"))
     assert console.poll("ac", seconds=2 * REJOIN_WITHIN_S) == [
-        "the reserve is in sync: servers a and c store new events"
+        "the reserve replaces server b: servers a and c store new events"
     ]
     console.epochs += [epoch(5, "grow", "a", "abc"), epoch(6, "shrink", "a", "ab")]
     assert console.poll("abc") == [
