@@ -573,6 +573,18 @@ def test_sign_out_of_the_next_holder_of_an_address_ends_no_other_session(site):
     assert is_signed_in(holder)
 
 
+def test_session_that_ended_without_a_role_stays_ended_when_the_role_returns(site, other_site):
+    line = '"returning@example.edu" = ["auditor:local"]\n'
+    with edited(site, "aulario.toml", '"talker@', f'{line}"talker@'):
+        page = sign_in(site, "returning", "/registro")
+        assert is_signed_in(page)
+    assert not is_signed_in(page)
+    copy = copy_session(page, other_site)
+    page.post("/salir", {})
+    site.run("people", "add", "returning@example.edu", "--as", "auditor")
+    assert not is_signed_in(copy)
+
+
 @pytest.mark.parametrize("count", [10, pytest.param(2_000, marks=[pytest.mark.prove, pytest.mark.timeout(1_200)])])
 def test_students_sign_ins_and_sign_outs_log_no_event(site, count):
     before = last_seq(site)

@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable
 
 from ops.cluster.grants.store import GrantStore
-from ops.web.authentication.user import OidcSession, SignedInUser
+from ops.web.authentication.user import NO_ROLE, OidcSession, SignedInUser
 from projections.rooms.directory.format_levels import SEVENTH_LEVEL
 
 
@@ -41,8 +41,10 @@ class SignOutForwarder:
         return True
 
     def _needs_event(self, session: OidcSession) -> bool:
-        if self._grants.log.directory.format_level < SEVENTH_LEVEL or session.expires_s <= time.time():
+        directory = self._grants.log.directory
+        if directory.format_level < SEVENTH_LEVEL or session.expires_s <= time.time():
             return False
-        # A session without identities opens nothing, and its account, such as a student's, must stay out of the log.
-        # This also keeps the next holder of an address from ending the sessions of its bound user.
-        return bool(self._user_for_session(session).identities)
+        # The next holder of an address has no identities, and so cannot end the sessions of its bound user.
+        user = self._user_for_session(session)
+        # A student's account must stay out of the log. A person who is in it already may regain their role.
+        return bool(user.identities) or (user.refusal == NO_ROLE and session.account in directory.people)
