@@ -70,6 +70,7 @@ def add_reserve(path: Path | None, directory: Path, finish: bool) -> None:
         return
 
     machine = _find_witness_machine(config)
+    _check_step_is_for_this_machine(config, machine, path)
     settings = None
     if config.reserve_name is None:
         reserve = _build_reserve(config, directory, machine)
@@ -77,7 +78,7 @@ def add_reserve(path: Path | None, directory: Path, finish: bool) -> None:
         # With the default of two copies, a restart would stop service until the reserve has the whole log.
         settings = edited_settings(directory, min_copies=config.min_copies, new_server=reserve)
     if path is None:
-        _create_reserve(config, machine)
+        _create_reserve(config)
     else:
         _allow_reserve_key(config, path)
     if settings is not None:  # last, so that no process starts with a reserve that lacks its key or log
@@ -105,6 +106,15 @@ def _find_witness_machine(config: ClusterConfig) -> ClusterMachine:
     return machine
 
 
+def _check_step_is_for_this_machine(config: ClusterConfig, machine: ClusterMachine, keys_path: Path | None) -> None:
+    is_witness_here = config.witness.data.exists() and is_local_host(machine.host)
+    if keys_path is None and not is_witness_here:
+        remedy = f"run this command on {machine.host} first, and then here with the {KEYS_FILE} that it writes"
+        raise OperationError(f"this is not the witness's machine; {remedy}", REFUSED)
+    if keys_path is not None and is_witness_here:  # the reserve would have neither its secret key nor a log
+        raise OperationError(f"this is the witness's machine; run this command without {keys_path}", REFUSED)
+
+
 def _build_reserve(config: ClusterConfig, directory: Path, machine: ClusterMachine) -> ServerConfig:
     reserve = new_reserve(config, directory, machine.host)
     # The status port is unprotected, so it stays on loopback if the operator has moved the witness's there.
@@ -112,11 +122,8 @@ def _build_reserve(config: ClusterConfig, directory: Path, machine: ClusterMachi
     return replace(reserve, http=f"{witness_address}:{reserve.http.rpartition(':')[2]}")
 
 
-def _create_reserve(config: ClusterConfig, machine: ClusterMachine) -> None:
+def _create_reserve(config: ClusterConfig) -> None:
     """Create the reserve's key and empty log if they are missing, and write the keys file."""
-    if not config.witness.data.exists() or not is_local_host(machine.host):
-        remedy = f"run this command on {machine.host} first, and then pass it {KEYS_FILE} here"
-        raise OperationError(f"this is not the witness's machine; {remedy}", REFUSED)
     configured_catalog(config)  # the witness never read the room list, but a server does not start without it
     owner = principals.server(RESERVE)
     if not has_secret(config.keys, owner):
@@ -194,7 +201,8 @@ def _check_reserve_is_usable(config: ClusterConfig) -> None:
                 UNREACHABLE,
             )
         if process["configuration_digests"]["servers"] != process_digests(config)["servers"]:
-            remedy = "run `aulario add-reserve` on its machine, and restart it"
+            command = "aulario add-reserve" if label == WITNESS else f"aulario add-reserve {KEYS_FILE}"
+            remedy = f"run `{command}` on its machine, and restart it"
             raise OperationError(f"{label} does not know the reserve yet; {remedy}", REFUSED)
     if any(server["reserve_state"] == ReserveState.LAGGING for server in status["servers"]):
         raise OperationError("the reserve does not have the log yet; run `aulario status --wait` first", REFUSED)

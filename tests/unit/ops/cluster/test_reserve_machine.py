@@ -108,10 +108,11 @@ def test_reserve_gets_no_secret_of_the_pages_or_of_mail(tmp_path):
 
     run(tmp_path, "join", "witness.bundle")
     assert secrets_in(tmp_path / "cluster").keys() == {"server:reserve", "witness", "faculty:1", "program:1/*"}
+    web_commands = ("web", "web link", "web oidc", "web token list", "web calendar revoke 3f9a1c07be")
+    for command in (*web_commands, "mail test ana@example.edu"):
+        assert_refused(tmp_path, command.split(), "has no web interface; run this command on machine a or b")
     names = {path.name for path in (tmp_path / "cluster").iterdir()}
     assert names == {"aulario.toml", "machine", "keys", "server-reserve", "witness", "faculty-1"}
-    for command in ("web", "web token list", "web calendar revoke 3f9a1c07be"):
-        assert_refused(tmp_path, command.split(), "has no web interface; run this command on machine a or b")
 
 
 def test_rotated_key_of_the_reserve_is_recorded_for_its_machine(tmp_path):
@@ -157,6 +158,14 @@ def test_pair_gains_a_reserve_and_loses_no_key(pair):
     assert files_in(pair / "witness") == before
 
 
+def test_keys_file_is_refused_on_the_witnesss_machine(pair):
+    shutil.copytree(pair / "witness", pair / "replaced")
+    run(pair, "add-reserve", "--dir", "witness")
+    before = files_in(pair / "replaced")
+    assert_refused(pair, ["add-reserve", "reserve.keys", "--dir", "replaced"], "this is the witness's machine")
+    assert files_in(pair / "replaced") == before
+
+
 def test_two_copies_are_required_only_once_the_reserve_could_serve(pair):
     old_digests = process_digests(load_next_start_config(pair / "witness"))
     run(pair, "add-reserve", "--dir", "witness")
@@ -172,8 +181,11 @@ def test_two_copies_are_required_only_once_the_reserve_could_serve(pair):
     with ExitStack() as stack:
         for url, status in statuses.items():
             stack.callback(HttpExporter(*http_address(url), status=status.copy, registry=build_registry()).close)
-        assert_refused(pair, finish, "witness does not know the reserve yet")
+        assert_refused(pair, finish, "witness does not know the reserve yet; run `aulario add-reserve` on")
         statuses[config.witness.http].update(common)
+        statuses[config.server("b").http]["configuration_digests"] = old_digests
+        assert_refused(pair, finish, "server-b does not know the reserve yet; run `aulario add-reserve reserve.keys`")
+        statuses[config.server("b").http].update(common)
         assert_refused(pair, finish, "does not have the log yet")
         reserve["reserve_state"] = "resting"
         run(pair, *finish)
