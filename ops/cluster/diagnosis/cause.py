@@ -1,7 +1,10 @@
 """A cause of a fault, with its next step."""
 
 from collections.abc import Collection, Iterable, Sequence
-from typing import NamedTuple
+from typing import Final, NamedTuple
+
+ALLOW_LISTS: Final = "allow-lists"
+"""Explained like a process, so that a rejected key hides the difference between the allow-lists."""
 
 
 class Text:

@@ -4,14 +4,11 @@ from collections.abc import Collection, Iterator
 from typing import Final
 
 from nodes.keys.allow_list import PROCESS_KINDS
-from ops.cluster.diagnosis.cause import DetectedCause, Text, abbreviate_list
+from ops.cluster.diagnosis.cause import ALLOW_LISTS, DetectedCause, Text, abbreviate_list
 from ops.cluster.diagnosis.observations import Observations
+from ops.cluster.diagnosis.reserve_causes import settings_in_transition
 from ops.cluster.session_key import SESSION_KEY_FILE
-from ops.cluster.status_polling import Plain
 from projections.rooms.directory.format_levels import NEWEST_LEVEL
-
-ALLOW_LISTS: Final = "allow-lists"
-"""Explained like a process, so that a rejected key hides the difference between the allow-lists."""
 
 _CONNECTION_SETTINGS: Final = ("security", "servers", "witness")
 
@@ -73,7 +70,7 @@ def find_rejected_keys(cluster: Observations) -> Iterator[DetectedCause]:
             step = Text("allow_key", machine=machine, file=f"{labels[0]}.{keys[labels[0]]}.toml", option=option)
             is_warning = rejecting_machine is None  # the observer is no machine of the cluster
             explains = [] if is_warning else [ALLOW_LISTS, *labels]
-            yield DetectedCause(problem, rejecting_machine, [step], explains, is_warning=is_warning)
+            yield DetectedCause(problem, rejecting_machine, [step], explains, symptom_of=labels, is_warning=is_warning)
 
 
 def _key_problems_by_machine(cluster: Observations) -> dict[str, str]:
@@ -114,8 +111,8 @@ def _name_processes(labels: Collection[str]) -> str:
 
 
 def find_missing_time_zone(cluster: Observations) -> Iterator[DetectedCause]:
-    for server in cluster.servers.values():
-        if server.get("lacks_time_zone") and "time_zone" not in _pending_settings(server):
+    for label, server in cluster.servers.items():
+        if server.get("lacks_time_zone") and "time_zone" not in cluster.pending_settings(label):
             step = Text("set_time_zone", option=cluster.observer["cluster_option"])
             yield DetectedCause(Text("no_time_zone"), None, [step], is_warning=True)
             return
@@ -129,18 +126,14 @@ def _logged_settings(cluster: Observations) -> set[str]:
     return names
 
 
-def _pending_settings(process: Plain) -> set[str]:
-    """Return the top-level keys and tables whose edits a process has not applied yet."""
-    return {name.partition(".")[0] for name in (process.get("settings") or {}).get("pending_restart", ())}
-
-
 def find_different_settings(cluster: Observations) -> Iterator[DetectedCause]:
+    ignored_settings = _logged_settings(cluster) | settings_in_transition(cluster)
     for machine, (labels, settings) in _find_outliers(cluster, "configuration_digests").items():
         if SESSION_KEY_FILE in settings:
             settings.remove(SESSION_KEY_FILE)
             copy_key = Text("copy_session_key", file=SESSION_KEY_FILE)
             yield DetectedCause(Text("session_key_differs", machine=machine), machine, [copy_key], is_warning=True)
-        settings = [name for name in settings if name not in _logged_settings(cluster)]
+        settings = [name for name in settings if name not in ignored_settings]
         if not settings:
             continue
         problem = Text("settings_differ", machine=machine, processes=abbreviate_list(labels), names=", ".join(settings))
@@ -198,7 +191,7 @@ def _find_outliers(cluster: Observations, field: str) -> dict[str, tuple[list[st
     reporters: dict[str, dict[str, list[str]]] = {}
     for label, process in cluster.processes.items():
         for name, digest in (process[field] or {}).items():
-            if field == "configuration_digests" and name in _pending_settings(process):
+            if field == "configuration_digests" and name in cluster.pending_settings(label):
                 continue  # otherwise the outdated processes would outvote those that have restarted
             reporters.setdefault(name, {}).setdefault(digest, []).append(label)
 

@@ -129,6 +129,11 @@ class Observations:
     def processes_on(self, machine: str) -> list[str]:
         return [label for label in self.processes if self.machine_of[label] == machine]
 
+    def pending_settings(self, label: str) -> set[str]:
+        """Return the top-level keys and tables whose edits a process has not applied yet."""
+        settings = self.processes[label].get("settings") or {}
+        return {name.partition(".")[0] for name in settings.get("pending_restart", ())}
+
     def jobs(self) -> Iterator[tuple[str, str, Plain]]:
         """Yield the process, name and status of each background job."""
         machines_with_backup = set()

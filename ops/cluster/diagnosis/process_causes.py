@@ -167,9 +167,16 @@ def _step_to_start(cluster: Observations, labels: Sequence[str]) -> Text:
 
 def _step_if_lost(cluster: Observations, machine: str, lost_machines: Collection[str]) -> Text:
     option = cluster.observer["cluster_option"]
-    if not _needs_restore(cluster, lost_machines):
-        return Text("if_lost_replace", machine=machine, option=option)
-    return Text("if_lost_see_guide") if cluster.can_commit else Text("if_lost_restore", option=option)
+    # The reserve's machine lacks the secrets that a bundle needs.
+    regular_machines = [
+        cluster.machine_of[label] for label, server in cluster.servers.items() if not server.get("is_reserve")
+    ]
+    survivors = [name for name in regular_machines if name not in lost_machines]
+    if survivors and not _needs_restore(cluster, lost_machines):
+        return Text("if_lost_replace", machine=machine, survivor=survivors[0], option=option)
+    if cluster.can_commit or cluster.witness is None:
+        return Text("if_lost_see_guide")
+    return Text("if_lost_restore", option=option)
 
 
 def _needs_restore(cluster: Observations, lost_machines: Collection[str]) -> bool:

@@ -16,6 +16,7 @@ HEALTHY, AT_RISK, DOWN = "healthy", "at risk", "down"
 
 CAUSE_FINDERS: Final = (
     process_causes.find_used_ports,
+    reserve_causes.find_unknown_reserve,
     mismatch_causes.find_rejected_keys,
     process_causes.find_full_disks,
     mismatch_causes.find_edited_settings,

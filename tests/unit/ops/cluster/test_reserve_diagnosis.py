@@ -55,6 +55,22 @@ def test_lost_witness_machine_can_be_replaced_only_if_the_reserve_rested(in_sync
     assert remedy in diagnose(status).causes[0].next_step
 
 
+def test_remedy_names_a_machine_that_can_write_the_bundle():
+    status, processes = with_reserve("machine-a-off", state="in_sync", in_sync="bc")
+    processes["server-c"]["connected"] = ["witness", "server-b"]
+    assert diagnose(status).causes[0].next_step.endswith("`aulario replace-machine a --dir cluster` on machine b")
+
+
+def test_reserve_alone_cannot_replace_a_machine():
+    status, processes = with_reserve("machine-a-off", state="in_sync", in_sync="bc")
+    processes["server-c"].update(connected=["witness"], active=True, waits_for="min_copies is 2")
+    for label in ("server-b", "web-b"):
+        processes[label].update(alive=False, pid=None, connected=None, active=None, follows=None)
+    status["observer"]["machine"] = None
+    steps = [cause.next_step for cause in diagnose(status).causes if cause.code == "machine_down"]
+    assert len(steps) == 2 and all("aulario restore" in step for step in steps)
+
+
 def test_cluster_that_could_use_a_reserve_is_told_how():
     status, processes = recorded("healthy")
     processes["server-a"]["min_copies"] = 1
@@ -66,3 +82,26 @@ def test_cluster_that_could_use_a_reserve_is_told_how():
     status, processes = with_reserve(state=None, in_sync="abc")
     processes["server-c"]["is_reserve"] = False
     assert codes(status) == ["reserve_unmarked"]
+
+
+def test_half_added_reserve_is_completed_and_not_undone():
+    status, processes = recorded("healthy")
+    processes["server-a"]["min_copies"] = 1
+    processes["witness"]["allowed_keys"]["server-reserve"] = {"4f1c09a2b7d85e63": "2027-01-10T06:00:00Z"}
+    for label in ("witness", "faculty-1"):
+        processes[label]["key_digests"]["server"] = processes[label]["configuration_digests"]["servers"] = "new"
+    causes = diagnose(status).causes
+    assert [(cause.code, cause.machine) for cause in causes] == [("reserve_unknown", "a"), ("reserve_unknown", "b")]
+    assert "`aulario add-reserve reserve.keys --dir cluster`" in causes[0].next_step
+
+    processes["server-b"]["settings"] = {"error": None, "pending_restart": ["servers"], "under_up": True}
+    assert codes(status) == ["reserve_unknown", "restart_pending"]
+
+
+@pytest.mark.parametrize("finished", [["server-c"], ["server-a"], ["server-a", "server-b"]])
+def test_half_raised_min_copies_is_completed_and_not_undone(finished):
+    status, processes = with_reserve(min_copies=1)
+    for label in ("server-a", "server-b", "server-c"):
+        min_copies = processes[label]["min_copies"] = 2 if label in finished else 1
+        processes[label]["configuration_digests"]["min_copies"] = str(min_copies)
+    assert codes(status) == ["reserve_unused"]
