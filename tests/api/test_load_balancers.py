@@ -176,7 +176,7 @@ def test_public_timetable_keeps_its_connections_and_gets_the_browsers_headers(ur
         assert [each[name] for each in public] == [private[name]] * 2, name
 
 
-@pytest.mark.parametrize("overrides", [{"proxy_read_timeout 3s": "proxy_read_timeout 500ms"}])
+@pytest.mark.parametrize("overrides", [{"proxy_read_timeout 2700ms": "proxy_read_timeout 500ms"}])
 def test_visitor_waits_for_a_machine_if_none_answers_in_time(http, relays):
     first, second = relays
     first.faults, second.faults = ["hang", 303], ["hang"]
