@@ -118,11 +118,11 @@ def running_cluster(
             _check_keys(config, directory)
         names = urls_by_process_name(config) if machine is None else machine.process_names
         commands = {name: _launch_arguments(config, name, directory, surroundings(name)) for name in names}
-        if machine is not None:
-            _start_machine(supervisor, config, commands, shared=shared)
-            yield RunningCluster(config, supervisor, fetch_cluster_status(config), machine=machine)
-            return
         failed_processes = _FailedProcesses(supervisor, config, commands, whole=whole)
+        if machine is not None:
+            _start_machine(supervisor, config, commands, failed_processes, shared=shared)
+            yield RunningCluster(config, supervisor, fetch_cluster_status(config), failed_processes.names, machine)
+            return
         if config.engine is not None and uses_local_nats_engine(config):
             supervisor.start_auxiliary(SERVE, _launch_arguments(config, SERVE, directory, surroundings(SERVE)))
             supervisor.await_ready(lambda: why_nats_unreachable(config), READY_WITHIN_S)
@@ -261,14 +261,28 @@ def _last_primary(config: ClusterConfig) -> str:
 
 
 def _start_machine(
-    supervisor: Supervisor, config: ClusterConfig, commands: dict[str, list[str]], *, shared: bool
+    supervisor: Supervisor,
+    config: ClusterConfig,
+    commands: dict[str, list[str]],
+    failed_processes: _FailedProcesses,
+    *,
+    shared: bool,
 ) -> None:
     """Start the processes of one machine, and wait until each responds."""
     separate = {name: command for name, command in commands.items() if name.startswith("faculty-")}
     other_commands = {name: command for name, command in commands.items() if name not in separate}
     faculties, members = group_faculties_into_processes(separate, shared=shared)
     supervisor.start(other_commands | faculties, members)
-    supervisor.await_ready(lambda: _why_unresponsive(supervisor, config, commands), READY_WITHIN_S)
+
+    def tolerate_exit(name: str) -> bool:
+        # No failover works without the witness, so the reserve's damaged log must not keep it down.
+        is_reserve_beside_witness = name == f"server-{config.reserve_name}" and "witness" in commands
+        return is_reserve_beside_witness and failed_processes.tolerate_exit(name)
+
+    def why_not_ready() -> str | None:
+        return _why_unresponsive(supervisor, config, [name for name in commands if name not in failed_processes.names])
+
+    supervisor.await_ready(why_not_ready, READY_WITHIN_S, tolerate_exit)
 
 
 def _why_unresponsive(supervisor: Supervisor, config: ClusterConfig, names: Iterable[str]) -> str | None:

@@ -335,7 +335,9 @@ def _announce_ready(cluster: RunningCluster, directory: Path, output: str) -> No
         if output == JSON:
             print_json(cluster.ready)
         elif cluster.machine is not None:
-            print_started_machine(cluster.machine, cluster.ready, directory)
+            failed = cluster.failed_processes
+            servers = tuple(server for server in cluster.machine.servers if f"server-{server.name}" not in failed)
+            print_started_machine(cluster.machine._replace(servers=servers), cluster.ready, directory)
         else:
             print_ready_cluster(cluster.ready, directory)
     except StdoutWriteFailed as error:

@@ -6,6 +6,7 @@ import signal
 
 import pytest
 
+from nodes.replication.status_client import fetch_status
 from ops.config.directory import load_next_start_config
 from ops.lab.scratch_directory import find_free_base_port
 from tests.process.running_cluster import WITHIN_S, aulario, spawn, wait_for
@@ -94,3 +95,18 @@ def test_status_follows_a_cluster_from_its_first_start_to_a_witness_that_joins_a
     machines.wait_for_warning("the witness has no register, because it joined with a bundle")
     assert json.loads(machines.status("-o", "json").stdout)["witness"]["epoch"] == 0
     assert not (tmp_path / "witness/witness/register").exists()
+
+
+@pytest.mark.parametrize("is_damaged", [False, True])
+def test_witness_starts_although_the_reserve_has_lost_its_log(machines, tmp_path, is_damaged):
+    machines.join("witness")
+    config = load_next_start_config(tmp_path / "witness")
+    data = config.server("reserve").data
+    if is_damaged:
+        (data / "data.mdb").write_bytes(b"x" * 65_536)
+    else:
+        shutil.rmtree(data)
+    machines.start("witness")
+    assert machines.running["witness"].stdout.readline().startswith("started: the witness and the faculties on")
+    assert fetch_status(config.witness.http)
+    assert str(data) in (tmp_path / "witness.log").read_text()
