@@ -11,13 +11,16 @@ _ADDED_RESERVE: Final = f"server-{RESERVE}"
 
 
 def find_unknown_reserve(cluster: Observations) -> Iterator[DetectedCause]:
-    """Yield a warning for each machine on which `aulario add-reserve` has yet to run."""
+    """Yield a cause for each machine on which `aulario add-reserve` has yet to run."""
     step = Text("pass_reserve_keys", option=cluster.observer["cluster_option"])
-    explained = [ALLOW_LISTS, *({_ADDED_RESERVE} & cluster.answering_processes)]
+    # An observer that knows the reserve also sees that these servers refuse its connections, which is a fault.
+    refused = {_ADDED_RESERVE} & cluster.answering_processes
     for label in _servers_without_reserve(cluster):
         if "servers" not in cluster.pending_settings(label):
             problem = Text("reserve_unknown", process=label)
-            yield DetectedCause(problem, cluster.machine_of[label], [step], explained, is_warning=True)
+            yield DetectedCause(
+                problem, cluster.machine_of[label], [step], [ALLOW_LISTS, *refused], is_warning=not refused
+            )
 
 
 def settings_in_transition(cluster: Observations) -> set[str]:

@@ -98,6 +98,17 @@ def test_half_added_reserve_is_completed_and_not_undone():
     assert codes(status) == ["reserve_unknown", "restart_pending"]
 
 
+def test_reserve_that_a_server_refuses_is_not_merely_awaited():
+    status, processes = with_reserve(state="lagging", min_copies=1)
+    processes["witness"]["allowed_keys"]["server-reserve"] = {"4f1c09a2b7d85e63": "2027-01-10T06:00:00Z"}
+    status["machines"][2]["processes"][0] = "server-reserve"
+    processes["server-c"].update(name="reserve", unreachable={"server-a": ["tcp://10.0.0.11:5556"]})
+    for label in ("witness", "server-b", "server-c"):
+        processes[label]["reserve"] = "reserve"
+        processes[label]["configuration_digests"]["servers"] = "new"
+    assert codes(status) == ["reserve_unknown"]
+
+
 @pytest.mark.parametrize("finished", [["server-c"], ["server-a"], ["server-a", "server-b"]])
 def test_half_raised_min_copies_is_completed_and_not_undone(finished):
     status, processes = with_reserve(min_copies=1)
