@@ -87,6 +87,10 @@ def test_exam_of_the_course_is_one_card_with_all_its_rooms(site, check_look):
     assert card.text("em").endswith(f"en lugar de {closed}")
     assert set(kept) < set(re.split("[,;] ", card.texts(".entry-details span")[0]))
     check_look(page, "class-week")
+    links = card.find_all(".entry-room a")
+    assert set(kept) < {link.text() for link in links}
+    page.click(links[-1])
+    assert page.text("h1") == links[-1].text() and page.count(".entry", "Final exam")
 
 
 def test_cancelled_exam_stays_in_the_week(site):

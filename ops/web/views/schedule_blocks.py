@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 from es.text_cache import text_cache
 from ops.text.meeting_notes import change_in_words
 from ops.text.meeting_times import time_range_in_words, weeks_in_words
-from ops.text.places import place_in_words
+from ops.text.places import place_in_words, split_place
 from ops.text.reasons import translated_reason
 from ops.text.translations import Translations
 from ops.web.views.booking_limits import BookingLimits
@@ -74,6 +74,14 @@ class Audience(NamedTuple):
         return bool(self.owner) and meeting.owner == self.owner
 
 
+class RoomLink(NamedTuple):
+    """A link to a room's week, and the text that follows it in a list of rooms."""
+
+    room: str
+    url: str
+    following_text: str
+
+
 class Block(NamedTuple):
     """A range of time in a schedule, in minutes since midnight.
 
@@ -84,6 +92,7 @@ class Block(NamedTuple):
     details     further lines, as far as they fit
     lane        the block's column among `lanes` overlapping ones
     rooms       where a class meets, in the week of a course, section or instructor
+    room_links  `rooms` with a link to each, if there are several. The block itself is then no link
     """
 
     kind: str
@@ -100,6 +109,7 @@ class Block(NamedTuple):
     is_match: bool = False
     room_count: int = 1
     rooms: str = ""
+    room_links: tuple[RoomLink, ...] = ()
 
     @property
     def css_classes(self) -> str:
@@ -220,14 +230,21 @@ class BlockBuilder:
         if not place:
             return block
         if self.audience.is_public and not self._is_own(status.meeting):
-            block = block._replace(url=self._week_url(ROOM, status.rooms[0].id, status.meeting.day))
+            block = self._link_to_rooms(block, status)
         if status.new_rooms:
             new_place, former_place = place_in_words(status.new_rooms), place_in_words(status.former_rooms)
             move = self.translate("placements.moved", to=new_place, room=former_place)
             block = block._replace(note=f"{move}. {block.note}" if block.note else move)
-            if len(status.new_rooms) == len(status.rooms):  # the note already names them all
+            if len(status.new_rooms) == len(status.rooms) and not block.room_links:  # the note already names them all
                 return block
         return block._replace(details=[place, *block.details])
+
+    def _link_to_rooms(self, block: Block, status: MeetingStatus) -> Block:
+        day = status.meeting.day
+        links = [RoomLink(room, self._week_url(ROOM, room, day), text) for room, text in split_place(status.rooms)]
+        if len(links) == 1:
+            return block._replace(url=links[0].url)
+        return block._replace(url="", room_links=tuple(links))
 
     def build_meeting_block(
         self, meeting: ScheduledMeeting, row_room: Room | None = None, rivals: Sequence[str] = ()

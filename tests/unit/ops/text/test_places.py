@@ -2,7 +2,7 @@
 
 import pytest
 
-from ops.text.places import Place, place_in_words
+from ops.text.places import Place, place_in_words, split_place
 
 
 @pytest.mark.parametrize(
@@ -17,3 +17,4 @@ from ops.text.places import Place, place_in_words
 )
 def test_building_is_added_unless_the_name_has_it(rooms, expected):
     assert place_in_words(Place(*room) for room in rooms) == expected
+    assert "".join(room + text for room, text in split_place(Place(*room) for room in rooms)) == expected
