@@ -135,7 +135,8 @@ def _from_allocations():
 
 def _from_feed(history, kind, name):
     feed = render_feed_calendar(select_feed_sections(history, kind, name), name).content
-    return map(_time_of_event, re.findall(rb"BEGIN:VEVENT.*?END:VEVENT", feed, re.DOTALL))
+    events = re.findall(rb"BEGIN:VEVENT.*?END:VEVENT", feed, re.DOTALL)
+    return [_time_of_event(text) for text in events if b"STATUS:CANCELLED" not in text]
 
 
 @lru_cache(maxsize=1_024)  # parsing is slow, and a step changes few events

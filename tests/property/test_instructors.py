@@ -299,7 +299,8 @@ def check_page_and_feed(history, account, timetable):
     assert [each[:2] for each in entries] == listed
     assert sorted(entries) == sorted(timetable)
     feed = Calendar.from_ical(render_feed_calendar(select_feed_sections(history, "person", account), "feed").content)
-    starts = [(event.start.astimezone(display_zone()), event["LOCATION"]) for event in feed.events]
+    meetings = [event for event in feed.events if "STATUS" not in event]
+    starts = [(event.start.astimezone(display_zone()), event["LOCATION"]) for event in meetings]
     events = [(start.date(), start.hour, "" if "No room" in room else room) for start, room in starts]
     assert sorted(events) == sorted(timetable)
 

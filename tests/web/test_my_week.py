@@ -519,7 +519,11 @@ def test_the_feed_follows_changes_and_ends_only_when_it_is_replaced(site, course
     lecturer.click("Cancel this meeting")
     lecturer.goto("/")
     lecturer.click("Add to my calendar")
-    assert application.get(url).text.count("SUMMARY:") == 2 * 14 - 2
+    [before] = [event for event in Calendar.from_ical(feed).events if f"{event.start:%F}" == "2026-08-26"]
+    events = Calendar.from_ical(application.get(url).text).events
+    [notice] = [event for event in events if "STATUS" in event]
+    assert (len(events), notice["SUMMARY"]) == (2 * 14 - 1, f"Cancelada / Cancelled: {course.name}")
+    assert (notice["UID"], notice["SEQUENCE"]) == (before["UID"], before["SEQUENCE"] + 1)
     lecturer.click("Replace the link")
     assert (application.get(url).status, application.get(lecturer.value("#enlace")).status) == (404, 200)
     assert site.browse("/sistema/accesos").response.status == 200

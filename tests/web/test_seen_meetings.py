@@ -1,5 +1,6 @@
 """After random changes, a meeting that a student has seen is still there, or is marked there as moved or cancelled."""
 
+import re
 from datetime import date, timedelta
 from typing import NamedTuple
 from urllib.parse import urlencode
@@ -7,10 +8,15 @@ from urllib.parse import urlencode
 import pytest
 from icalendar import Calendar
 
+from ops.services.calendars.calendar_files import render_feed_calendar
+from ops.services.calendars.calendar_sections import PERSON, PROGRAM, select_feed_sections
 from ops.services.calendars.class_keys import classes_of_booking
+from ops.text.meeting_times import time_range_in_words
+from ops.text.translations import get_translations
+from ops.web.views.personal_week import PersonalWeek
 from projections.rooms.queries.former_meetings import NOTICE_WEEKS
 from tests.laws.campus import FIRST_DAY, ID_SOURCE, LAST_DAY, TERM, opened_campus
-from tests.laws.generator import WEIGHTS_BY_FEATURE, Generator
+from tests.laws.generator import PEOPLE, WEIGHTS_BY_FEATURE, Generator
 from tests.laws.story import Change, Story
 from tests.web.public_site import PublicSite
 from tests.web.student_campus import parse
@@ -21,12 +27,13 @@ MONDAYS = [FIRST_DAY + timedelta(weeks=week) for week in range((LAST_DAY - FIRST
 
 
 class ChangeGenerator(Generator):
-    """Mix lists with moves, cancellations, closures and undos. Breaks are left out: the week marks their whole day."""
+    """Mix lists with moves, cancellations, closures, undos and breaks."""
 
     def __init__(self, seed):
         super().__init__(seed)
-        self.features.discard("holiday")
+        self.columns += ["accounts"] * ("accounts" not in self.columns)
         self.weights = {"import_list": 8, "release": 1, "dismiss": 2, "change_hours": 2, "change_last_day": 1}
+        self.weights["add_holiday"] = 3
         for feature in ("undo", "meetings", "rooms", "offers"):
             self.weights |= WEIGHTS_BY_FEATURE[feature]
 
@@ -61,6 +68,38 @@ def read_week(site, keys, monday):
 def read_calendar(site, keys):
     reply = site.send(f"/horario/semana.ics?{urlencode({'grupo': keys}, doseq=True)}")
     return Calendar.from_ical(reply.text).events
+
+
+def read_secret_feed(history, kind, name):
+    events = Calendar.from_ical(render_feed_calendar(select_feed_sections(history, kind, name), name).content).events
+    assert len({event["UID"] for event in events}) == len(events)
+    return events
+
+
+def times_and_summaries(events):
+    return {(*times_of(event), str(event["SUMMARY"])) for event in events}
+
+
+def check_secret_feeds(site, story):
+    """A course's feed has the events of its public calendar, and a lecturer's the notices of their week."""
+    history = story.campus.history
+    for course in sorted({booking.program for booking in history.bookings(TERM)}):
+        reply = site.send(f"/horario/semana.ics?{urlencode({'programa': course})}")
+        public = Calendar.from_ical(reply.text).events if reply.status == 200 else []
+        assert times_and_summaries(read_secret_feed(history, PROGRAM, course)) == times_and_summaries(public), course
+    for account in (f"{person}@example.edu" for person in PEOPLE):
+        events = read_secret_feed(history, PERSON, account)
+        notices = {times_of(event) for event in events if "STATUS" in event}
+        week = PersonalWeek(history, account, FIRST_DAY, get_translations("en"))
+        week.days = [monday + timedelta(offset) for monday in MONDAYS for offset in range(7)]
+        notes = {}
+        for entry in week.entries():
+            if not entry.takes_place:
+                notes[entry.meeting.day, time_range_in_words(entry.meeting.start, entry.meeting.end)] = entry.note
+        # An event that stays on its day shows its new time itself.
+        expected = {times for times, note in notes.items() if not re.match(r"Moved to \d", note)}
+        assert expected <= notices, account
+        assert {times for times in notices if times[0] not in story.holidays} <= notes.keys(), account
 
 
 def times_of(event):
@@ -100,6 +139,8 @@ def test_seen_meeting_is_still_there_or_marked(seed, tmp_path):
             for booking in history.bookings(TERM):
                 for found in classes_of_booking(history, booking):
                     keys[found.keys[0]] = None
+            if not keys:  # some histories begin with a break
+                continue
             coming_weeks = [monday for monday in MONDAYS if monday + timedelta(6) > story.today]
             cards = [card for monday in coming_weeks for card in read_week(site, list(keys), monday)]
             events = read_calendar(site, list(keys))
@@ -112,11 +153,13 @@ def test_seen_meeting_is_still_there_or_marked(seed, tmp_path):
 
             since = story.today - timedelta(weeks=NOTICE_WEEKS)
             for seen, day_seen in seen_cards.items():
-                if day_seen >= since and seen.day > story.today:
+                # The week marks the whole day of a break.
+                if day_seen >= since and seen.day > story.today and seen.day not in story.holidays:
                     assert any(is_accounted_for(seen, card) for card in cards), f"{seen}\n{report}"
             for seen in seen_events:
                 if seen.start.date() > story.today:
                     assert any(follows_event(seen, event) for event in events), f"{seen.to_ical()}\n{report}"
+            check_secret_feeds(site, story)
             seen_cards |= dict.fromkeys(current_cards, story.today)
             seen_events = current_events
         assert len(steps) > 3 and seen_cards

@@ -13,6 +13,7 @@ from itertools import groupby
 from typing import NamedTuple, TypeAlias
 
 from ops.services.calendars.calendar_sections import CalendarSection, ChangeStamp, SectionVersion, TermSections
+from ops.services.calendars.meeting_notices import MeetingNotice
 from ops.text.places import Place
 from projections.rooms.domain.limits import WEEKS_MAX
 from projections.rooms.domain.meeting_times import (
@@ -91,11 +92,32 @@ def dated_events_of_version(
         time = None if version.is_all_week else meeting.time
         for day, rooms in meeting.rooms.items():
             position = positions[day] = positions.get(day, 0) + 1
-            uid = dated_uid(section_id, day, position)
+            uid = _dated_uid(section_id, day, position)
             yield CalendarEvent(uid, day, time, rooms, None, False, version.summary, version.stamp)
 
 
-def dated_uid(section_id: str, day: date, position: int) -> str:
+def build_feed_events(term: TermSections, section: CalendarSection) -> list[CalendarEvent]:
+    """Return a section's meetings and notices. A subscription drops its other former events by itself."""
+    events = build_dated_events(term, section)
+    current = [event for event in events if not event.is_cancelled]
+    stamps = {event.uid: event.stamp for event in events}
+    # No version records that a break or a later booking has removed a meeting.
+    last_stamp = max(section.versions[-1].stamp, section.term_stamp)
+    next_stamp = last_stamp._replace(sequence=last_stamp.sequence + 1)
+    notices = []
+    for notice in section.notices:
+        uid = notice_uid(section.id, notice, current)
+        event = CalendarEvent(uid, notice.day, notice.time, notice.rooms, is_cancelled=True, summary=notice.summary)
+        notices.append(event._replace(stamp=stamps.get(uid, next_stamp)))
+    return current + notices
+
+
+def notice_uid(section_id: str, notice: MeetingNotice, current: Iterable[CalendarEvent]) -> str:
+    """A UID has the meeting's position within its day, so one of the `current` events may have taken the notice's."""
+    return _dated_uid(section_id, notice.day, notice.ordinal + sum(event.day == notice.day for event in current))
+
+
+def _dated_uid(section_id: str, day: date, position: int) -> str:
     return f"{section_id}-{_format_compact_date(day)}-{position}"
 
 

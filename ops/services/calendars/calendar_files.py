@@ -13,7 +13,13 @@ from icalendar import Calendar, Timezone, TimezoneStandard, vDDDLists, vDDDTypes
 from icalendar.parser import Contentline
 
 from ops.config.time_zone import local_interval, today
-from ops.services.calendars.calendar_events import CalendarEvent, Rooms, build_dated_events, build_weekly_events
+from ops.services.calendars.calendar_events import (
+    CalendarEvent,
+    Rooms,
+    build_dated_events,
+    build_feed_events,
+    build_weekly_events,
+)
 from ops.services.calendars.calendar_sections import ChangeStamp, TermSections
 from ops.services.calendars.feed_window import FEED_BYTES_MAX, select_nearest_events
 from ops.text.formatting import printable_text
@@ -41,15 +47,14 @@ def render_dated_calendar(terms: Iterable[TermSections]) -> bytes:
 
     Times are in UTC, because some applications read times without a zone as UTC.
     """
-    return _render_icalendar(_EventWriter(in_utc=True).write(_all_dated_events(terms)))
+    events = (event for term in terms for section in term.sections for event in build_dated_events(term, section))
+    return _render_icalendar(_EventWriter(in_utc=True).write(events))
 
 
 def render_feed_calendar(terms: Iterable[TermSections], name: str) -> FeedFile:
-    """Return `render_dated_calendar` for a subscription with the title `name`.
-
-    It omits cancelled events: a subscription drops what is missing, and some applications show them as ordinary ones.
-    """
-    return render_subscription((event for event in _all_dated_events(terms) if not event.is_cancelled), name)
+    """Return a subscription with the title `name`. Its only cancelled events are the sections' notices."""
+    events = (event for term in terms for section in term.sections for event in build_feed_events(term, section))
+    return render_subscription(events, name)
 
 
 def render_subscription(events: Iterable[CalendarEvent], name: str, *, is_complete: bool = False) -> FeedFile:
@@ -82,12 +87,6 @@ def _render_limited_feed(events: Sequence[CalendarEvent], encoded: Sequence[byte
     return FeedFile(_render_icalendar(content, name, description), (first, last))
 
 
-def _all_dated_events(terms: Iterable[TermSections]) -> Iterator[CalendarEvent]:
-    for term in terms:
-        for section in term.sections:
-            yield from build_dated_events(term, section)
-
-
 def render_weekly_calendar(term: TermSections, first: date, last: date) -> bytes:
     """Return a calendar with weekly events from `first` to `last`. Raises InvalidDates.
 
@@ -112,9 +111,8 @@ def _render_icalendar(events: Iterable[bytes], name: str | None = None, descript
         calendar.add("description", vText(description))
         calendar.add("x-wr-caldesc", vText(description))
     if not content:
-        calendar.add_component(
-            _utc_timezone_component()
-        )  # RFC 5545 requires a component, and users do not see this one
+        # RFC 5545 requires a component, and users do not see this one.
+        calendar.add_component(_utc_timezone_component())
     header: bytes = calendar.to_ical().removesuffix(_END)
     return b"".join((header, *content, _END))
 

@@ -1,23 +1,30 @@
 """Select the sections that a calendar shows."""
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
 from datetime import timedelta
 from typing import Final, NamedTuple
 
 from ops.config.time_zone import today
-from ops.services.calendars.class_bookings import course_booking_numbers
+from ops.services.calendars.class_bookings import announced_denials, course_booking_numbers
+from ops.services.calendars.meeting_notices import MeetingNotice, find_notices
 from ops.text.places import Place
 from projections.rooms.directory.grants import PERSON
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.name_matching import normalize_name
-from projections.rooms.domain.periods import Times, union
+from projections.rooms.domain.periods import NEVER, Times, union
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.columns import CONFIRMED
+from projections.rooms.history.columns import CONFIRMED, DENIED
 from projections.rooms.history.records import TermRoomHistory
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.personal_bookings import PersonalBooking, personal_bookings, scheduled_among
+from projections.rooms.queries.personal_bookings import (
+    PersonalBooking,
+    limited_to,
+    personal_bookings,
+    scheduled_among,
+    seen_among,
+)
 from projections.rooms.queries.room_lookup import find_name_in_term, find_room
 from projections.rooms.queries.timetable import program_names
 
@@ -57,16 +64,18 @@ class SectionVersion(NamedTuple):
 
 
 class CalendarSection(NamedTuple):
-    """A confirmed request and its earlier versions, or a person's class that was denied a room.
+    """A confirmed request and its earlier versions, or a class that was denied a room.
 
     id           the transaction id and the request number, since a later term may reuse a transaction id
     versions     the request as confirmed, after each correction, and after its release
     term_stamp   the last change of the term's dates or catalog, which can affect every meeting
+    notices      the former meetings that a feed keeps as cancelled events
     """
 
     id: str
     versions: tuple[SectionVersion, ...]
     term_stamp: ChangeStamp
+    notices: tuple[MeetingNotice, ...] = ()
 
 
 class TermSections(NamedTuple):
@@ -99,18 +108,6 @@ def select_sections(
     return TermSections(term_history.calendar_at(term_history.last_seq or history.seq), sections, rooms)
 
 
-def _select_sections_by_number(history: RequestHistory, term: str, numbers: Collection[int]) -> TermSections:
-    """Like `select_sections`, for those requests with these numbers that belong to the term."""
-    term_history = history.terms[term]
-    sections = []
-    for booking in map(history.booking_by_number, sorted(numbers)):
-        if booking.term is term_history:
-            final = booking.at(term_history.last_seq or history.seq)
-            if has_meetings(final):
-                sections.append(_build_calendar_section(final))
-    return TermSections(term_history.calendar_at(history.seq), tuple(sections))
-
-
 def select_single_rooms(
     history: RequestHistory, term: str, room: str | None, building: str | None = None
 ) -> tuple[str, ...]:
@@ -125,14 +122,23 @@ def select_single_rooms(
 
 
 def select_feed_sections(history: RequestHistory, kind: str, name: str) -> tuple[TermSections, ...]:
-    """Return the sections of a room, building, program or person in all terms that feeds show."""
-    if kind == PERSON:
-        return _select_personal_sections(history, name)
+    """Return the sections of a room, building, program or person in all terms that feeds show.
+
+    The feed of a room or building shows when rooms are in use, so its sections have no notices.
+    """
     terms = terms_shown_in_feeds(history, kind)
     if kind in (ROOM, BUILDING):
         return tuple(select_sections(history, term, **{kind: name}) for term in terms)
-    numbers = course_booking_numbers(history, terms, name)
-    return tuple(_select_sections_by_number(history, term, numbers) for term in terms)
+    if kind == PERSON:
+        sections = _select_personal_sections(history, name)
+    else:
+        sections = _select_course_sections(history, terms, name)
+    sections_by_term: dict[str, list[CalendarSection]] = {term: [] for term in terms}
+    for number, section in sections.items():
+        sections_by_term[history.booking_by_number(number).term.name].append(section)
+    return tuple(
+        TermSections(history.terms[term].calendar_at(history.seq), tuple(sections_by_term[term])) for term in terms
+    )
 
 
 def personal_feed_bookings(history: RequestHistory, account: str) -> list[PersonalBooking]:
@@ -147,13 +153,36 @@ def personal_feed_bookings(history: RequestHistory, account: str) -> list[Person
     return [booking.at(booking.term.last_seq or history.seq) for booking in shown]
 
 
-def _select_personal_sections(history: RequestHistory, account: str) -> tuple[TermSections, ...]:
-    bookings = scheduled_among(history, personal_feed_bookings(history, account))
-    terms = []
-    for term in terms_shown_in_feeds(history, PERSON):
-        sections = tuple(_build_calendar_section(booking) for booking in bookings if booking.term.name == term)
-        terms.append(TermSections(history.terms[term].calendar_at(history.seq), sections))
-    return tuple(terms)
+def _select_course_sections(history: RequestHistory, terms: Sequence[str], course: str) -> dict[int, CalendarSection]:
+    bookings = final_versions(history, terms, course_booking_numbers(history, terms, course))
+    denials = announced_denials(history, bookings)
+    notices = find_notices(history, bookings, denials)
+    sections = {}
+    for booking in bookings:
+        number = booking.number
+        if has_meetings(booking) or number in denials or number in notices:
+            shown = limited_to(booking, denials.get(number, NEVER)) if booking.state == DENIED else booking
+            sections[number] = _build_calendar_section(shown, notices.get(number, ()))
+    return sections
+
+
+def _select_personal_sections(history: RequestHistory, account: str) -> dict[int, CalendarSection]:
+    bookings = personal_feed_bookings(history, account)
+    scheduled = {booking.number for booking in scheduled_among(history, bookings)}
+    seen = [booking for booking in seen_among(history, bookings) if not booking.is_pending_request]
+    denials = {booking.number: booking.denied_times for booking in seen if booking.state == DENIED}
+    notices = find_notices(history, seen, denials)
+    sections = {}
+    for booking in seen:
+        if booking.number in scheduled or booking.number in notices:
+            sections[booking.number] = _build_calendar_section(booking, notices.get(booking.number, ()))
+    return sections
+
+
+def final_versions(history: RequestHistory, terms: Collection[str], numbers: Iterable[int]) -> list[Booking]:
+    """Return the bookings with these numbers in `terms`, oldest first, as they were before a term's closing."""
+    bookings = map(history.booking_by_number, sorted(numbers))
+    return [booking.at(booking.term.last_seq or history.seq) for booking in bookings if booking.term.name in terms]
 
 
 def terms_shown_in_feeds(history: RequestHistory, kind: str | None) -> list[str]:
@@ -214,7 +243,7 @@ def _program_names(booking: Booking) -> set[str]:
     return program_names(booking.program, booking.requirements)
 
 
-def _build_calendar_section(booking: Booking) -> CalendarSection:
+def _build_calendar_section(booking: Booking, notices: Iterable[MeetingNotice] = ()) -> CalendarSection:
     steps = [step for step in booking.timeline(with_term_changes=True) if step.seq >= booking.answered_seq]
     zone_seqs = [seq for seq, _ in booking.history.directory.earlier_time_zones if seq > booking.number]
     zone_changed_us = booking.history.ts_us(zone_seqs[-1]) if zone_seqs else 0
@@ -233,7 +262,7 @@ def _build_calendar_section(booking: Booking) -> CalendarSection:
     if (closed_seq := booking.term.closed_seq) is not None and (dropped_times := booking.at(closed_seq).dropped_times):
         stamp = build_stamp(len(steps), booking.history.ts_us(closed_seq))
         versions.append(versions[-1]._replace(meetings=versions[-1].meetings - dropped_times, stamp=stamp))
-    return CalendarSection(f"{booking.transaction_id}-{booking.number}", tuple(versions), term_stamp)
+    return CalendarSection(f"{booking.transaction_id}-{booking.number}", tuple(versions), term_stamp, tuple(notices))
 
 
 def build_section_version(

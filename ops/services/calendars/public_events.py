@@ -4,18 +4,16 @@ An event's UID, sequence number and date depend only on what the public timetabl
 transaction id, no change of an enrollment or instructor, and no change that was made while the term was a draft.
 """
 
-from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import date
-from functools import cache, partial
 from typing import Final, NamedTuple
 
 from ops.services.calendars.calendar_events import (
     CalendarEvent,
     TimeOfDay,
     dated_events_of_version,
-    dated_uid,
     filter_events_by_room,
+    notice_uid,
 )
 from ops.services.calendars.calendar_sections import (
     PROGRAM,
@@ -24,34 +22,24 @@ from ops.services.calendars.calendar_sections import (
     SectionVersion,
     bookings_with_meetings,
     build_section_version,
+    final_versions,
     has_meetings,
     select_single_rooms,
 )
 from ops.services.calendars.class_bookings import announced_denials, course_booking_numbers, section_booking_numbers
+from ops.services.calendars.meeting_notices import MeetingNotice, find_notices
 from ops.services.calendars.public_ids import find_public_id
 from ops.services.calendars.published_bookings import published_versions
-from ops.services.calendars.schedule_readers import schedule_reader
-from ops.text.meeting_notes import name_of_cancelled
-from projections.rooms.domain.meeting_times import format_time_of_day
 from projections.rooms.domain.origin import short_digest
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import DENIED
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.dated_schedule import ScheduledMeeting, TermSchedule
-from projections.rooms.queries.former_meetings import CANCELLED, MOVED, RESCHEDULED, UNLISTED
-from projections.rooms.queries.meeting_status import MeetingStatus, meeting_statuses
 from projections.rooms.queries.personal_bookings import limited_to
 
 _DAY_US: Final = 86_400_000_000
 _NO_STAMP: Final = ChangeStamp(0, 0)
-_NOTICE_HEADINGS: Final = {
-    CANCELLED: "Cancelada / Cancelled",
-    RESCHEDULED: "Otro horario / Moved",
-    UNLISTED: "Ya no figura / No longer listed",
-}
-"""A calendar application does not state its user's language."""
 
 type _MeetingTime = tuple[date, TimeOfDay | None]
 
@@ -67,17 +55,15 @@ class _ShownEvents(NamedTuple):
     public_id: str = ""
     stamps: Mapping[str, ChangeStamp] = {}
 
-    @property
-    def changed_days(self) -> list[date]:
-        return sorted({day for day, _ in self.former})
-
-    def former_event(self, day: date, time: TimeOfDay, ordinal: int) -> CalendarEvent | None:
-        """Return the event for the day's notice with this ordinal, or None if no calendar has had the meeting."""
-        event = self.former.get((day, time))
-        if event is None or not self.public_id:
+    def notice_event(self, notice: MeetingNotice) -> CalendarEvent | None:
+        """Return the cancelled event for a notice, or None if no calendar has had the meeting."""
+        event = self.former.get((notice.day, notice.time))
+        if event is None:
+            return None
+        event = event._replace(is_cancelled=True, summary=notice.summary)
+        if not self.public_id:
             return event
-        # A UID has the meeting's position within its day, so a later meeting may have taken this one's.
-        uid = dated_uid(self.public_id, day, ordinal + sum(other.day == day for other in self.current))
+        uid = notice_uid(self.public_id, notice, self.current)
         return event._replace(uid=uid, stamp=self.stamps.get(uid, event.stamp))
 
 
@@ -88,10 +74,7 @@ def select_public_events(
     if kind == ROOM:
         return _select_room_events(history, terms, name)
     find_numbers = course_booking_numbers if kind == PROGRAM else section_booking_numbers
-    bookings = []
-    for booking in map(history.booking_by_number, sorted(find_numbers(history, terms, name))):
-        if booking.term.name in terms:
-            bookings.append(booking.at(booking.term.last_seq or history.seq))
+    bookings = final_versions(history, terms, find_numbers(history, terms, name))
     denials = announced_denials(history, bookings)
     shown = {}
     for booking in bookings:
@@ -100,7 +83,8 @@ def select_public_events(
         else:
             shown[booking.number] = _events_of_booking(history, booking)
     events = [event for each in shown.values() for event in each.current]
-    events += _notices(history, bookings, denials, shown)
+    for number, notices in find_notices(history, bookings, denials).items():
+        events += filter(None, map(shown[number].notice_event, notices))
     events.sort(key=lambda event: (event.day, event.time or (0, 0), event.uid))  # not in the order of the log
     return events if events or any(map(has_meetings, bookings)) else None
 
@@ -112,49 +96,6 @@ def combine_events(selections: Iterable[Sequence[CalendarEvent]]) -> list[Calend
     current_uids = {event.uid for event in events if not event.is_cancelled}
     notices = {event.uid: event for event in events if event.is_cancelled and event.uid not in current_uids}
     return [event for event in events if not event.is_cancelled or notices.get(event.uid) is event]
-
-
-def _notices(
-    history: RequestHistory,
-    bookings: Sequence[Booking],
-    denials: Mapping[int, Times],
-    shown: Mapping[int, _ShownEvents],
-) -> Iterator[CalendarEvent]:
-    """Yield a cancelled event for each meeting that the week marks as cancelled or moved to another time."""
-    schedule_of = cache(partial(TermSchedule, history, schedule_reader(history)))
-    parts_by_day = defaultdict[date, list[ScheduledMeeting]](list)
-    for booking in bookings:
-        schedule = schedule_of(booking.term.name)
-        for day in shown[booking.number].changed_days:
-            if booking.state == DENIED:
-                parts = schedule.meetings_of_denial(booking, denials.get(booking.number, NEVER), day)
-            else:
-                parts = schedule.meetings_of(booking, day)
-            parts_by_day[day] += (part for part in parts if part.change and schedule.was_open_at(day, part.start))
-    for day, day_parts in parts_by_day.items():
-        notice_counts = Counter[int]()
-        for status in meeting_statuses(day_parts):
-            if (heading := _notice_heading(status)) is None:
-                continue
-            request = status.meeting.request
-            notice_counts[request] += 1
-            event = shown[request].former_event(day, (status.meeting.start, status.meeting.end), notice_counts[request])
-            if event is not None:
-                # Some applications show a cancelled event like any other.
-                name = name_of_cancelled(history.booking_by_number(request))
-                yield event._replace(is_cancelled=True, summary=f"{heading}: {name}")
-
-
-def _notice_heading(status: MeetingStatus) -> str | None:
-    """Return None if an event at the meeting's time or with its UID shows the change."""
-    change, meeting = status.change, status.meeting
-    if change is None or change.kind == MOVED:
-        return None
-    if change.to is None:
-        return _NOTICE_HEADINGS[change.kind]
-    if change.to.day == meeting.day and change.request == meeting.request:
-        return None
-    return f"{_NOTICE_HEADINGS[RESCHEDULED]} ({change.to.day} {format_time_of_day(change.to.start)})"
 
 
 def _select_room_events(history: RequestHistory, terms: Sequence[str], name: str) -> list[CalendarEvent] | None:
@@ -175,16 +116,17 @@ def _events_of_denial(history: RequestHistory, denial: Booking, times: Times) ->
     assert calendar is not None, "only a term with dates has a calendar"
     stamp = ChangeStamp(_first_sequence(history), (calendar.first - date(1970, 1, 1)).days * _DAY_US)
 
-    def events_during(booking: Booking, wanted: Times) -> Iterator[CalendarEvent]:
+    def events_during(booking: Booking, wanted: Times, dates: TermCalendar) -> Iterator[CalendarEvent]:
         version = build_section_version(limited_to(booking, wanted - denial.at(history.seq).dropped_times), stamp)
         name_digest = short_digest(f"{denial.term.name} {version.summary}")
-        for event in dated_events_of_version("", version, calendar):
+        for event in dated_events_of_version("", version, dates):
             start, end = event.time or (0, 0)
             yield event._replace(uid=f"{name_digest}-{event.day:%Y%m%d}-{start}-{end}")
 
-    as_listed = denial.at(denial.number)  # with the meetings that were cancelled since
-    former = {(event.day, event.time): event for event in events_during(as_listed, ALWAYS - times)}
-    return _ShownEvents(list(events_during(denial, times)), former)
+    as_listed = denial.at(denial.number)  # with the meetings that a cancellation or a break has removed since
+    listed_events = events_during(as_listed, ALWAYS, TermCalendar(calendar.first, calendar.last))
+    former = {(event.day, event.time): event for event in listed_events}
+    return _ShownEvents(list(events_during(denial, times, calendar)), former)
 
 
 def _first_sequence(history: RequestHistory) -> int:

@@ -19,9 +19,8 @@ from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CONFIRMED, DENIED
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_schedule import ScheduledMeeting, TermSchedule
-from projections.rooms.queries.denial_trace import DenialTrace
 from projections.rooms.queries.meeting_status import MeetingStatus, meeting_statuses
-from projections.rooms.queries.personal_bookings import PersonalBooking, personal_bookings, scheduled_among
+from projections.rooms.queries.personal_bookings import PersonalBooking, personal_bookings, scheduled_among, seen_among
 from projections.rooms.queries.request_schedules import schedule_of_booking
 from projections.rooms.queries.years import is_year
 
@@ -52,7 +51,7 @@ class PersonalWeek:
         current = [
             each for each in personal_bookings(history, account) if not each.calendar or each.calendar.last >= since
         ]
-        self._seen_bookings = {booking.number: booking for booking in _bookings_seen(history, current)}
+        self._seen_bookings = {booking.number: booking for booking in seen_among(history, current)}
         meetings = _meetings_by_booking(history, current)
         bookings = sorted(meetings, key=lambda booking: (_term_sort_key(history, booking), _date_sort_key(booking)))
         self._meetings = {booking: meetings[booking] for booking in bookings}
@@ -110,16 +109,10 @@ class PersonalWeek:
         schedule = self._schedule_of(booking.term.name)
         complete = self._history.booking(booking.row, schedule.seq)
         if complete.state == DENIED:
-            parts = schedule.meetings_of_denial(complete, Times.of(booking.hours) - booking.superseded, day)
+            parts = schedule.meetings_of_denial(complete, booking.denied_times, day)
         else:
             parts = schedule.meetings_of(complete, day)
-        for part in parts:
-            # A meeting takes its instructors along to its new time.
-            change = part.change
-            new_time = change.to if change is not None and change.request == part.request else None
-            is_own = booking.is_own(new_time or Occurrence(day, part.start, part.end))
-            if is_own and schedule.was_open_at(day, part.start):
-                yield part
+        return (part for part in parts if booking.is_own_part(part) and schedule.was_open_at(day, part.start))
 
     def _build_entry(self, status: MeetingStatus) -> WeekEntry:
         meeting = Occurrence(status.meeting.day, status.meeting.start, status.meeting.end)
@@ -132,18 +125,6 @@ class PersonalWeek:
         elif status.rooms and status.former_rooms:
             note = self._translate("my_week.instead_of", rooms=place_in_words(status.former_rooms))
         return WeekEntry(meeting, booking, place_in_words(status.rooms), note)
-
-
-def _bookings_seen(history: RequestHistory, bookings: Sequence[PersonalBooking]) -> Iterator[PersonalBooking]:
-    """Yield the bookings that have or once had dated meetings in a person's week."""
-    superseded = DenialTrace.around(history, bookings).superseded_meetings()
-    for booking in bookings:
-        if booking.calendar is None:
-            continue
-        if booking.row in superseded:
-            yield PersonalBooking(booking, booking.account, superseded[booking.row])
-        elif booking.confirmed_seq or booking.is_pending_request:
-            yield booking
 
 
 def _meetings_by_booking(

@@ -18,7 +18,14 @@ from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import DENIED
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.former_meetings import FormerMeetings, MeetingChange, ScheduleReader, times_without_rooms
+from projections.rooms.queries.former_meetings import (
+    CANCELLED,
+    FormerMeetings,
+    MeetingChange,
+    ScheduleReader,
+    slots_lost_to_breaks,
+    times_without_rooms,
+)
 from projections.rooms.queries.overview import terms_on
 from projections.rooms.queries.placements import PlacementQuery, RoomClosure
 
@@ -211,15 +218,34 @@ class TermSchedule:
     def meetings_of(self, booking: Booking, day: date) -> Iterator[ScheduledMeeting]:
         """Yield a part for each room that a booking has, lacks or has left on a date. See `meeting_statuses`."""
         yield from (self._build_meeting(booking, day, *slot) for slot in booking.meetings_on(day))
-        if (booking.revision_seqs or booking.ended_seq) and booking.confirmed_seq:
+        if _may_have_former_meetings(booking) and booking.state != DENIED:
             yield from self._meetings_without_room(booking, times_without_rooms(booking), day)
             yield from self._former_meetings(booking, day)
 
     def meetings_of_denial(self, denial: Booking, times: Times, day: date) -> Iterator[ScheduledMeeting]:
         """Like `meetings_of`, for a denied request that still takes place at `times`."""
         yield from self._meetings_without_room(denial, times, day)
-        if denial.requirements.has_list_row:  # only a list announces a class before it has a room
+        if _may_have_former_meetings(denial):
             yield from self._former_meetings(denial, day, times)
+
+    def lost_meetings(
+        self, booking: Booking, denied_times: Times, earlier_calendars: Sequence[TermCalendar]
+    ) -> list[ScheduledMeeting]:
+        """Return a booking's former meetings on all dates on which one has left its time.
+
+        They include those that a break has removed since one of the `earlier_calendars`. A week does not list these,
+        because it marks the whole day.
+        """
+        if self._calendar is None:
+            return []
+        parts: list[ScheduledMeeting] = []
+        if _may_have_former_meetings(booking):
+            for day in self._find_former_meetings(booking, self._calendar, denied_times).days_with_lost_meetings():
+                parts += self._former_meetings(booking, day, denied_times)
+        if earlier_calendars:
+            for day, slot in slots_lost_to_breaks(booking, denied_times, earlier_calendars):
+                parts.append(self._build_meeting(booking, day, *slot)._replace(change=MeetingChange(CANCELLED)))
+        return [part for part in parts if self.was_open_at(part.day, part.start)]
 
     def _build_meeting(self, booking: Booking, day: date, room: int | None, start: int, end: int) -> ScheduledMeeting:
         return ScheduledMeeting(
@@ -243,16 +269,25 @@ class TermSchedule:
         """Yield the meetings that a request had on a date, each with what became of it."""
         if self._calendar is None:
             return
+        for slot, change, was_single_date in self._find_former_meetings(booking, self._calendar, denied_times).on(day):
+            yield self._build_meeting(booking, day, *slot)._replace(change=change, was_single_date=was_single_date)
+
+    def _find_former_meetings(self, booking: Booking, calendar: TermCalendar, denied_times: Times) -> FormerMeetings:
         key = booking.row, denied_times
         if key not in self._former_meetings_of:
             self._former_meetings_of[key] = FormerMeetings(
-                self._history, booking, self._calendar, self._reader, self._is_room_closed, denied_times
+                self._history, booking, calendar, self._reader, self._is_room_closed, denied_times
             )
-        for slot, change, was_single_date in self._former_meetings_of[key].on(day):
-            yield self._build_meeting(booking, day, *slot)._replace(change=change, was_single_date=was_single_date)
+        return self._former_meetings_of[key]
 
     def _is_room_closed(self, position: int, day: date) -> bool:
         return any(self.closures_of(self.catalog.bits[position], day))
+
+
+def _may_have_former_meetings(booking: Booking) -> bool:
+    if booking.state == DENIED:
+        return booking.requirements.has_list_row  # only a list announces a class before it has a room
+    return bool(booking.confirmed_seq and (booking.revision_seqs or booking.ended_seq))
 
 
 def _requested_times_on(calendar: TermCalendar | None, hours: Hours, day: date) -> tuple[tuple[int, int], ...]:

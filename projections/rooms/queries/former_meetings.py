@@ -150,6 +150,11 @@ class FormerMeetings:
             newer_slots.update(slots)
         yield from self._mark_expected_rooms(found)
 
+    def days_with_lost_meetings(self) -> list[date]:
+        """Return the dates on which a meeting has left its time. `on` may no longer report it."""
+        *earlier, current = (version.meetings(self._calendar) for version in self._versions)
+        return sorted({meeting.day for meetings in earlier for meeting in sorted(meetings - current)})
+
     def _needs_notice(self, index: int, slot: MeetingSlot, day: date) -> bool:
         """Return whether people may still look for a meeting in a slot that the version after `index` dropped."""
         old, new = self._versions[index : index + 2]
@@ -271,6 +276,24 @@ class FormerMeetings:
         for index, meeting in found:
             _, expected_index = best_ranks[meeting.slot.times]
             yield meeting._replace(change=meeting.change._replace(is_expected_room=index == expected_index))
+
+
+def slots_lost_to_breaks(
+    booking: Booking, denied_times: Times, earlier_calendars: Iterable[TermCalendar]
+) -> list[tuple[date, MeetingSlot]]:
+    """Return the meetings that a booking would have under its term's earlier dates, and that now fall in a break."""
+    calendar = booking.calendar
+    assert calendar is not None, "only a term with dates has breaks"
+    version = _build_version(booking)
+    if booking.state == DENIED:
+        version = version._replace(times_by_room=((None, denied_times),))
+    lost = []
+    for earlier in earlier_calendars:
+        meetings = sorted(version.meetings(earlier) - version.meetings(calendar))
+        for day in filter(calendar.break_on, dict.fromkeys(meeting.day for meeting in meetings)):
+            remaining = version.slots_on(calendar, day)
+            lost += [(day, slot) for slot in version.slots_on(earlier, day) if slot not in remaining]
+    return list(dict.fromkeys(lost))
 
 
 def times_without_rooms(booking: Booking) -> Times:

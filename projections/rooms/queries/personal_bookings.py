@@ -1,6 +1,6 @@
 """The bookings that a person asked for or teaches, and their meetings. Pages, feeds and mail use these."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Sequence
 
 from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.instructors import instructors_of, taught_meetings
@@ -9,6 +9,7 @@ from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.columns import CONFIRMED, DENIED
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.dated_schedule import ScheduledMeeting
 from projections.rooms.queries.denial_trace import DenialTrace
 
 
@@ -40,6 +41,17 @@ class PersonalBooking(Booking):
     def is_own(self, meeting: Occurrence) -> bool:
         """Return whether a meeting is this person's, or would be if it had not been cancelled."""
         return self.account in (self.owner, *instructors_of(self.requirements, meeting, self.calendar))
+
+    def is_own_part(self, part: ScheduledMeeting) -> bool:
+        """Like `is_own`, also for a former time. A meeting takes its instructors along to its new time."""
+        change = part.change
+        new_time = change.to if change is not None and change.request == part.request else None
+        return self.is_own(new_time or Occurrence(part.day, part.start, part.end))
+
+    @property
+    def denied_times(self) -> Times:
+        """The meetings that a denied class still has, whoever teaches them."""
+        return Times.of(self.hours) - self.superseded
 
     def to_state(self) -> BookingState:
         state = super().to_state()
@@ -86,6 +98,18 @@ def scheduled_among(history: RequestHistory, bookings: Iterable[PersonalBooking]
             if denial.to_state().meetings:
                 scheduled.append(denial)
     return scheduled
+
+
+def seen_among(history: RequestHistory, bookings: Sequence[PersonalBooking]) -> Iterator[PersonalBooking]:
+    """Yield the bookings that have or once had dated meetings in a person's week."""
+    superseded = DenialTrace.around(history, bookings).superseded_meetings()
+    for booking in bookings:
+        if booking.calendar is None:
+            continue
+        if booking.row in superseded:
+            yield PersonalBooking(booking, booking.account, superseded[booking.row])
+        elif booking.confirmed_seq or booking.is_pending_request:
+            yield booking
 
 
 def is_shown_to_instructors(history: RequestHistory, step: BookingStep) -> bool:

@@ -73,7 +73,7 @@ class Term:
         for kind, names in ((PERSON, (ANA, BO)), (ROOM, SEATS), (PROGRAM, ("Art", "Bio"))):
             for name in names:
                 feed = Calendar.from_ical(render_feed_calendar(select_feed_sections(history, kind, name), name).content)
-                shown = Counter(event["DTSTART"].dt.date() for event in feed.walk("VEVENT"))
+                shown = Counter(event["DTSTART"].dt.date() for event in feed.events if "STATUS" not in event)
                 own = [each for each in timetable if name in (*each.people, *each.rooms, each.section[:3])]
                 assert shown == Counter(day for day, _ in {(each.day, each.rooms) for each in own}), name
 
