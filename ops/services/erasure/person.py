@@ -22,6 +22,7 @@ from projections.rooms.directory.events import (
 )
 from projections.rooms.directory.grants import FEED, Grant
 from projections.rooms.domain.origin import Origin, short_digest
+from projections.rooms.domain.requirements import is_class_link
 from projections.rooms.domain.term_rules import REQUESTER_ROLE
 from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.event_encoding import attribution_of, stamp_of
@@ -101,6 +102,8 @@ class PersonEraser:
             return self._replace_digests(number, field, text)
         is_reason = field.name == "reason"
         if is_reason and is_own_reason(text):
+            return text
+        if field.name == "details" and is_class_link(field.key, text):  # students would lose their make-up class
             return text
         if is_personal:
             self.own_texts.add(text)

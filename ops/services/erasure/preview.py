@@ -18,6 +18,7 @@ from ops.services.erasure.rewrite import LogRewriter
 from ops.text.reasons import is_own_reason
 from projections.rooms.directory.events import ErasureOrdered, ImportAnswersSaved, MailPositionSaved
 from projections.rooms.directory.state import Directory
+from projections.rooms.domain.requirements import is_class_link
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CONFIRMED, DENIED
 from projections.rooms.personal_data import ACCOUNT, DIGEST, TEXT
@@ -82,7 +83,8 @@ class PreviewingRewriter(LogRewriter):
             earlier = [each.at(seq - 1).requirements.details for each in bookings if each.number < seq]
             for place, text in personal_texts_in(part):
                 is_typed = place.data_class is TEXT and place.name in ("reason", "details") and not is_own_reason(text)
-                if is_typed and not any((place.key, text) in details for details in earlier):
+                is_new = not any((place.key, text) in details for details in earlier)
+                if is_typed and is_new and not is_class_link(place.key, text):
                     self._preview.staff_texts |= {dict(personal_texts_in(new_part))[place]} - {ERASED_TEXT}
         return new_part
 

@@ -343,3 +343,10 @@ def parse_replaced_meeting(text: str) -> Occurrence | None:
     except ValueError:
         return None
     return Occurrence(parse_date(day), start, end)
+
+
+def is_class_link(name: str, text: str) -> bool:
+    """Return whether a detail is a valid one of CLASS_LINK_DETAILS, and so is no text that a person wrote."""
+    if name == CLASS_BOOKING:
+        return bool(parse_booking_number(text))
+    return name == REPLACED_MEETING and parse_replaced_meeting(text) is not None

@@ -29,7 +29,16 @@ from projections.rooms.personal_data import ACCOUNT, rewrite_event
 from projections.rooms.upcast import record_of
 from tests.replay.generated_history import GeneratedHistory
 from tests.replay.kept_logs import full_history, open_stored_log, stored_log_names
-from tests.unit.ops.services.erasure.campus import ANA, JUANA, NAMES, NOTE, ErasureCampus, campus_with_ana, imported
+from tests.unit.ops.services.erasure.campus import (
+    ANA,
+    AS_ANA,
+    JUANA,
+    NAMES,
+    NOTE,
+    ErasureCampus,
+    campus_with_ana,
+    imported,
+)
 from tests.unit.ops.services.erasure.rewriting import rewrite
 from tests.unit.rooms.directory.office import grant, hash_of, holder_of
 from tests.unit.rooms.ruled_campus import NEXT_WEEK, OPERATOR, TERM, on, weekly
@@ -64,6 +73,14 @@ def booking(batches, name):
 )
 def test_only_whole_words_and_whole_addresses_match(text, expected):
     assert Mentions(1, ErasureOrdered(ANA, NAMES)).redact(text) == (expected or text)
+
+
+def test_make_up_class_keeps_its_class():
+    campus = campus_with_ana()
+    link = ("class_booking", str(campus.booking("class").number)), ("replaced_meeting", "2031-03-17 08:00-10:00")
+    campus.ask("make-up", on("2031-03-20 10:00-12:00", details=link), by=AS_ANA)
+    campus.answer("make-up")
+    assert booking(erase(campus), "make-up").requirements.details == link
 
 
 def test_person_is_erased_and_others_are_intact():
