@@ -132,6 +132,15 @@ def test_make_up_class_counts_only_if_its_owner_teaches_the_recorded_class(reque
     assert (make_up.number in course_booking_numbers(campus.history, [TERM], "Algebra")) == is_shown
 
 
+def test_list_cannot_name_a_class_by_number(campus):
+    """Such a column comes from an export, whose numbers are those of another term or cluster."""
+    campus.import_rows("41872,Physics,01,25,Tu 10-12", "40355,Physics,02,25,We 10-12")
+    number = campus.booking("Physics", day(1, "We")).number
+    header = "Course,Section,Students,Date,Time,detail:class_booking\n"
+    campus.import_rows(f"Physics,01,25,{EXAM_DAY},8-9,{number}", header=header, options=("--list", "exams"))
+    assert exam_hours(campus, "Physics 01~T~1", "Physics 02~T~1") == [[8], []]
+
+
 def test_course_has_the_exams_that_record_its_classes(campus):
     campus.import_rows(*ROWS)
     number = campus.booking("Physics", day(1, "We")).number

@@ -13,7 +13,7 @@ from ops.lists.tables.cells import detect_spreadsheet_conversion, is_placeholder
 from ops.lists.tables.columns import cell_at
 from ops.lists.tables.table_detection import DetectedTable
 from projections.rooms.domain.limits import DETAILS_BYTES_MAX, DETAILS_MAX
-from projections.rooms.domain.requirements import NamedTexts
+from projections.rooms.domain.requirements import CLASS_LINK_DETAILS, NamedTexts
 
 _ELLIPSIS: Final = "…"
 
@@ -30,7 +30,7 @@ class DetailsReader:
             if extra_field_for_title(table.columns[index].title) == TITLE:
                 columns.setdefault(TITLE, [index])
         self._columns = sorted(columns.items())
-        self.names = frozenset(columns)
+        self.names = frozenset(columns).difference(CLASS_LINK_DETAILS)
 
     def read(self, rows: Sequence[Row]) -> NamedTexts:
         """Return the details of a request. Texts that exceed a limit are shortened or dropped, with a note."""
@@ -42,7 +42,15 @@ class DetailsReader:
             cells = sorted({clean_detail_text(cell_at(row, index)) for row in rows for index in indexes})
             if text := "; ".join(filter(None, cells)):
                 texts[name] = text
-        return fit_details_to_limits(texts, self._notes, rows[0])
+        return fit_details_to_limits(without_class_links(texts, self._notes, rows[0]), self._notes, rows[0])
+
+
+def without_class_links(texts: Mapping[str, str], notes: Diagnostics, row: RowLocation) -> dict[str, str]:
+    """Drop the details that link a booking to its class, with a note. A list's numbers may be from another term."""
+    for name in CLASS_LINK_DETAILS:
+        if texts.get(name):
+            notes.add("reserved_detail", name, rows=[row])
+    return {name: text for name, text in texts.items() if name not in CLASS_LINK_DETAILS}
 
 
 def fit_details_to_limits(texts: Mapping[str, str], notes: Diagnostics, row: RowLocation) -> NamedTexts:

@@ -13,7 +13,7 @@ from msgspec import UNSET, Meta, UnsetType
 from es.name_validation import TEXT_CHARS_MAX, clean_text, without_invisible
 from ops.diagnostic import Diagnostic
 from ops.lists.courses.accounts import read_accounts, with_instructors_of_rows
-from ops.lists.courses.details import fit_details_to_limits
+from ops.lists.courses.details import fit_details_to_limits, without_class_links
 from ops.lists.courses.named_rooms import RoomFinder
 from ops.lists.courses.roomless_rows import means_no_room
 from ops.lists.courses.sections import SkippedRow
@@ -361,7 +361,7 @@ def _clean_details(index: int, row: Section, notes: Diagnostics) -> dict[str, st
             details[name] = clean_text(value if isinstance(value, str) else cell_text(value))
         else:
             notes.add("unnamed_detail", rows=[Row(index + 1, [])])
-    return details
+    return without_class_links(details, notes, Row(index + 1, []))
 
 
 @lru_cache(maxsize=256)

@@ -89,6 +89,11 @@ def test_ninth_detail_is_dropped_with_a_note():
     assert (list(details(imported)[0]), notes(imported)) == (list("abcdefgh"), [("many_details", "8", "i", 2)])
 
 
+def test_link_to_a_class_is_dropped_with_a_note():
+    imported = read("Course,Hours,detail:class_booking,detail:replaced_meeting", "Art,Mo 8-10,21,")
+    assert (details(imported), notes(imported)) == ([{}], [("reserved_detail", "class_booking", 2)])
+
+
 def test_row_id_is_the_registration_number_or_the_id_column():
     imported = read("ID,CRN,Course,Hours", "7,90001,Art,Mo 8-10", "8,,Law,Mo 8-10")
     assert [request.row_id for request in imported.requests] == ["90001", "8"]
