@@ -9,7 +9,7 @@ from ops.services.calendars.class_keys import classes_of_booking
 from projections.rooms.history.store import RequestHistory
 from tests.unit.rooms.planning.office import WEEKDAYS, day
 from tests.web.imported_campus import HEADER, opened_imported_campus
-from tests.web.student_campus import StudentCampus
+from tests.web.student_campus import StudentCampus, parse
 
 TUESDAY = "41872,Physics,01,25,Tu 10-12"
 WEDNESDAY = "40355,Physics,02,25,We 10-12"
@@ -30,6 +30,14 @@ def test_namesakes_of_two_faculties_have_their_own_keys(campus):
     assert campus.week_of(FIRST) == ["Mo 8"]
     assert campus.week_of("Physics 01~T~2") == ["Fr 14"]
     assert campus.week_of("Physics 01") == ["Mo 8", "Fr 14"]
+
+
+def test_undone_booking_does_not_make_its_class_cancelled(campus):
+    campus.import_rows("41872,Physics,01,99,Tu 10-12")
+    campus.import_rows(TUESDAY)
+    campus.run("undo-import", "--yes")
+    campus.campus.connect("2035-10-11 09:00")
+    assert parse(campus.get("/semana", grupo=FIRST)).text("#sections li > span") == "Physics 01 No more meetings"
 
 
 def test_whole_name_leads_to_its_key_unless_it_has_namesakes(campus):

@@ -168,6 +168,8 @@ def _is_cancelled(history: RequestHistory, numbers: Collection[int]) -> bool:
     """Return whether a class's latest booking was cancelled. Its exams and make-up classes do not count."""
     bookings = [booking for booking in map(history.booking_by_number, sorted(numbers)) if members_of(booking)]
     regular = [booking for booking in bookings if not is_short_booking(booking)] or bookings
+    # An undo returns the class to its earlier booking, if it had one.
+    regular = [booking for booking in regular if not booking.is_undone] or regular
     if not regular or any(booking.reported_state in (CONFIRMED, CLOSED) for booking in regular):
         return False
     return regular[-1].reported_state == RELEASED
