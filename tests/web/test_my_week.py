@@ -323,6 +323,19 @@ def test_the_replacement_form_avoids_and_warns_of_the_lecturers_other_classes(si
     expect(page.locator(".clash")).to_contain_text(f"You already have Other {course.name} on Thursday, August 27")
 
 
+def test_a_replacement_at_an_offered_time_keeps_its_class(site, course, lecturer):
+    site.run("request", "Rival", 1, 0, "--faculty", 1, "--need", course.room, "--when", "2026-08-27 8-9")
+    meeting_url = cancel_meeting(lecturer)
+    lecturer.click("Ask for a replacement")
+    lecturer.click(lecturer.find("[name=sugerida]", "9:00–10:00"))
+    lecturer.goto(f"{lecturer.url}&aula={course.room}")
+    lecturer.fill("Title", "Extra session")
+    ProxyClient(site, COORDINATOR, lecturer.submit().url).click("Approve")
+    entry = students_week(site, course.name).find(".entry", "Extra session").text()
+    assert "Make-up class" in entry and "9:00–10:00" in entry
+    assert ProxyClient(site, course.account, meeting_url).count("#replacement") == 1
+
+
 def test_a_cancellation_that_is_sent_twice_shows_the_same_meeting(site, course, visit):
     lecturer = linked_requester(site, course.account)
     open_next_meeting(lecturer)
@@ -366,6 +379,9 @@ def test_a_meeting_without_a_room_is_cancelled_and_stays_so_when_its_class_is_pl
         calendar = Calendar.from_ical(lecturer.get(f"/horario/semana.ics?{urlencode({'grupo': name})}").content)
         [event] = [each for each in calendar.walk("VEVENT") if f"{each.start:%F}" == day]
         assert (event.get("STATUS") == "CANCELLED") == (text == "Cancelled")
+        search = site.browse(f"/horario/buscar?{urlencode({'q': name})}", language="en", signed_in=False)
+        [line] = search.find_all("#classes p", f"{event.start:%B %-d},")
+        assert text.lower() in line.text().lower()
 
     import_class(20, code=1)
     lecturer = linked_requester(site, account)
@@ -385,6 +401,8 @@ def test_a_meeting_without_a_room_is_cancelled_and_stays_so_when_its_class_is_pl
     assert_shown("2026-09-02", "No room")
     import_class(25, code=1)
     assert_shown("2026-08-26", "Cancelled")
+    lecturer.click(lecturer.find("#day-2026-08-26 a"))
+    assert lecturer.links("Ask for a replacement")
 
     [rival] = site.rows("allocations", "--program", course.name)
     site.run("release", rival["transaction_id"], "--faculty", 1, "--reason", "Online")

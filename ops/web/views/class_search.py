@@ -1,11 +1,17 @@
 """Find the classes that match a text, each with its next meetings."""
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from datetime import date, timedelta
 from functools import partial
 from typing import Final, NamedTuple
 
-from ops.services.calendars.class_bookings import find_class_key, is_exam, make_up_numbers, open_announcements
+from ops.services.calendars.class_bookings import (
+    announced_denials,
+    find_class_key,
+    is_exam,
+    make_up_numbers,
+    open_announcements,
+)
 from ops.services.calendars.class_keys import PublishedClass, classes_of_booking
 from ops.text.dates import date_in_words, meetings_in_words
 from ops.text.meeting_notes import change_in_words
@@ -19,7 +25,7 @@ from ops.web.views.word_search import matches_all_words
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.name_matching import name_sort_key, search_key
-from projections.rooms.domain.periods import Times
+from projections.rooms.domain.periods import NEVER, Times
 from projections.rooms.domain.section_titles import other_titles
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CLOSED, CONFIRMED, DENIED, HELD, RELEASED
@@ -200,33 +206,54 @@ def _next_meetings(context: ScheduleContext, booking: Booking) -> dict[date, lis
     """
     # Only the hours of earlier versions have the meetings that were cancelled or moved.
     all_hours = {booking.at(seq).hours for seq in (booking.number, *booking.revision_seqs)}
+    replaced_denials = _replaced_denials(booking)
+    all_hours.update(denial.at(denial.number).hours for denial in replaced_denials)
+    announced = announced_denials(context.terms.history, replaced_denials)
+    denials = {denial.number: announced.get(denial.number, NEVER) for denial in replaced_denials}
+    if booking.state == DENIED:
+        denials[booking.number] = Times.of(booking.hours)
     days = sorted({day for hours in all_hours for day in _meeting_days(booking, hours)})
     current_days = _meeting_days(booking, booking.hours)
     next_day = min((day for day in current_days if day >= context.today), default=None)
     lines_by_day: dict[date, list[MeetingLine]] = {}
     for day in days:
         is_wanted = day == next_day or (day >= context.today and len(lines_by_day) < MEETING_DAYS_MAX)
-        if is_wanted and (lines := list(_describe_day(context, booking, day))):
+        if is_wanted and (lines := list(_describe_day(context, booking, denials, day))):
             lines_by_day[day] = lines
     if not lines_by_day and days:
         last_day = max(current_days or days)
-        return {last_day: list(_describe_day(context, booking, last_day))}
+        return {last_day: list(_describe_day(context, booking, denials, last_day))}
     return lines_by_day
+
+
+def _replaced_denials(booking: Booking) -> list[Booking]:
+    """Return a class's earlier requests without a room. They record the meetings that were cancelled meanwhile."""
+    denials: dict[int, Booking] = {}
+    waiting = booking.replaced_bookings
+    while waiting:
+        former = waiting.pop()
+        if former.state == DENIED and former.number not in denials:
+            denials[former.number] = former
+            waiting += former.replaced_bookings
+    return list(denials.values())
 
 
 def _meeting_days(booking: Booking, hours: Hours) -> set[date]:
     return {meeting.day for meeting in DatedTimes(Times.of(hours), hours, booking.calendar).occurrences()}
 
 
-def _describe_day(context: ScheduleContext, booking: Booking, day: date) -> Iterator[MeetingLine]:
+def _describe_day(
+    context: ScheduleContext, booking: Booking, denials: Mapping[int, Times], day: date
+) -> Iterator[MeetingLine]:
     translate = context.builder.translate
     relative_days = {context.today: "search.today", context.today + timedelta(1): "search.tomorrow"}
     day_text = translate(relative_days[day]) if day in relative_days else date_in_words(day, translate, weekday=True)
-    denials = {booking.number: Times.of(booking.hours)} if booking.state == DENIED else None
     # A booking that it replaced has the room in which readers saw the meeting before.
     numbers = [booking.number, *(former.number for former in booking.replaced_bookings if former.confirmed_seq)]
-    for status in meeting_statuses(context.schedule.meetings_of_requests(numbers, day, denials)):
-        if status.meeting.request != booking.number:
+    parts = context.schedule.meetings_of_requests(dict.fromkeys((*numbers, *denials)), day, denials)
+    for status in meeting_statuses(parts):
+        is_notice_of_denial = status.change is not None and status.meeting.request in denials
+        if status.meeting.request != booking.number and not is_notice_of_denial:
             continue
         when = f"{day_text}, {time_range_in_words(status.meeting.start, status.meeting.end)}"
         place = abbreviated_place(status.rooms)
