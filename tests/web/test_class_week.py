@@ -88,7 +88,7 @@ def test_exam_of_the_course_is_one_card_with_all_its_rooms(site, check_look):
     assert set(kept) < set(re.split("[,;] ", card.texts(".entry-details span")[0]))
     check_look(page, "class-week")
     links = card.find_all(".entry-room a")
-    assert set(kept) < {link.text() for link in links}
+    assert {name.partition(" (")[0] for name in kept} < {link.text() for link in links}
     page.click(links[-1])
     assert page.text("h1") == links[-1].text() and page.count(".entry", "Final exam")
 
@@ -166,6 +166,8 @@ def test_term_with_meeting_times_has_no_redundant_figures(site):
 def book(site, name, room, when, *options):
     """Book section 01 of a course, and return its transaction id."""
     transaction = f"{name}-{room}"
+    if when[0].isalpha():  # another test counts the meetings that a break in October cancels
+        options += "--until", "2026-10-02"
     site.run(
         "request", name, 1, 0, "--faculty", 1, "--group", "01", "--need", room, "--when", when,
         "--transaction-id", transaction, "--new", *options,
