@@ -9,6 +9,7 @@ from projections.rooms.commands import CloseTerm, OpenTerm, PlacementChange, Rel
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.history.store import RequestHistory
 from tests.unit.rooms.spring_campus import FROM_TODAY, OPERATOR, ROOMS, TERM, TODAY, on
+from tests.web.imported_campus import opened_imported_campus
 from tests.web.student_campus import StudentCampus, parse
 
 ALGEBRA = "Algebra A"
@@ -94,6 +95,20 @@ def test_secret_feeds_agree_that_a_meeting_has_no_room(campus):
     campus.correct(changes=(PlacementChange(1, ALGEBRA, "A1", ""),), allow_unplaced=True, **on("2027-03-15"))
     assert locations(PROGRAM, "Algebra") == ["A1", "A1", "A1", "Sin aula / No room", "A1", "A1"]
     assert locations(ROOM, "A1") == ["A1"] * 5
+
+
+def test_meetings_that_a_later_break_removes_stay_as_cancelled_events(tmp_path):
+    with opened_imported_campus(tmp_path) as campus:
+        campus.run("term", "dates", "T", "--pause", "2035-09-04 Holiday")
+        campus.import_rows("41872,Physics,01,25,Tu 10-12", "40355,Physics,02,99,Tu 14-16")
+        campus.run("term", "dates", "T", "--pause", "2035-09-04 Holiday", "--pause", "2035-09-18 Strike")
+        secret = render_feed_calendar(select_feed_sections(campus.campus.history, PROGRAM, "Physics"), "Physics")
+        for text in (campus.get("/semana.ics", programa="Physics").text, secret.content):
+            notices = [event for event in Calendar.from_ical(text).events if "STATUS" in event]
+            assert [(f"{event.start:%F}", event["SUMMARY"]) for event in notices] == [
+                ("2035-09-18", "Cancelada / Cancelled: Physics 01"),
+                ("2035-09-18", "Cancelada / Cancelled: Physics 02"),
+            ]
 
 
 def test_sequence_continues_when_a_cancelled_class_is_booked_again(campus):

@@ -15,7 +15,7 @@ from ops.text.meeting_times import time_range_in_words
 from ops.text.translations import get_translations
 from ops.web.views.personal_week import PersonalWeek
 from projections.rooms.queries.former_meetings import NOTICE_WEEKS
-from tests.laws.campus import FIRST_DAY, ID_SOURCE, LAST_DAY, TERM, opened_campus
+from tests.laws.campus import FIRST_DAY, ID_SOURCE, LAST_DAY, TERM, opened_campus, run_command
 from tests.laws.generator import PEOPLE, WEIGHTS_BY_FEATURE, Generator
 from tests.laws.story import Change, Story
 from tests.web.public_site import PublicSite
@@ -76,17 +76,20 @@ def read_secret_feed(history, kind, name):
     return events
 
 
-def times_and_summaries(events):
-    return {(*times_of(event), str(event["SUMMARY"])) for event in events}
+def described(events):
+    return {(*times_of(event), str(event["SUMMARY"]), str(event["LOCATION"])) for event in events}
 
 
-def check_secret_feeds(site, story):
-    """A course's feed has the events of its public calendar, and a lecturer's the notices of their week."""
-    history = story.campus.history
+def check_course_feeds(site, history):
+    """A course's secret feed has the events of its public calendar."""
     for course in sorted({booking.program for booking in history.bookings(TERM)}):
         reply = site.send(f"/horario/semana.ics?{urlencode({'programa': course})}")
         public = Calendar.from_ical(reply.text).events if reply.status == 200 else []
-        assert times_and_summaries(read_secret_feed(history, PROGRAM, course)) == times_and_summaries(public), course
+        assert described(read_secret_feed(history, PROGRAM, course)) == described(public), course
+
+
+def check_personal_feeds(history, holidays):
+    """A lecturer's feed has the notices of their week."""
     for account in (f"{person}@example.edu" for person in PEOPLE):
         events = read_secret_feed(history, PERSON, account)
         notices = {times_of(event) for event in events if "STATUS" in event}
@@ -99,7 +102,7 @@ def check_secret_feeds(site, story):
         # An event that stays on its day shows its new time itself.
         expected = {times for times, note in notes.items() if not re.match(r"Moved to \d", note)}
         assert expected <= notices, account
-        assert {times for times in notices if times[0] not in story.holidays} <= notes.keys(), account
+        assert {times for times in notices if times[0] not in holidays} <= notes.keys(), account
 
 
 def times_of(event):
@@ -159,7 +162,17 @@ def test_seen_meeting_is_still_there_or_marked(seed, tmp_path):
             for seen in seen_events:
                 if seen.start.date() > story.today:
                     assert any(follows_event(seen, event) for event in events), f"{seen.to_ical()}\n{report}"
-            check_secret_feeds(site, story)
+            check_course_feeds(site, history)
+            check_personal_feeds(history, story.holidays)
             seen_cards |= dict.fromkeys(current_cards, story.today)
             seen_events = current_events
         assert len(steps) > 3 and seen_cards
+
+        # Closing a term drops its coming meetings without a notice for each, but keeps the past ones.
+        past_events = [event for event in read_calendar(site, list(keys)) if event.start.date() < story.today]
+        assert run_command("term", "close", TERM, "--drop-meetings", "--yes").status == 0
+        events = read_calendar(site, list(keys))
+        assert described(past_events) <= described(events)
+        assert all(event.start.date() <= story.today for event in events)
+        assert all(card.day <= story.today for monday in MONDAYS for card in read_week(site, list(keys), monday))
+        check_course_feeds(site, story.campus.history)

@@ -12,7 +12,7 @@ from functools import lru_cache
 from itertools import groupby
 from typing import NamedTuple, TypeAlias
 
-from ops.services.calendars.calendar_sections import CalendarSection, ChangeStamp, SectionVersion, TermSections
+from ops.services.calendars.calendar_sections import NO_ROOM, CalendarSection, ChangeStamp, SectionVersion, TermSections
 from ops.services.calendars.meeting_notices import MeetingNotice
 from ops.text.places import Place
 from projections.rooms.domain.limits import WEEKS_MAX
@@ -107,9 +107,13 @@ def build_feed_events(term: TermSections, section: CalendarSection) -> list[Cale
     notices = []
     for notice in section.notices:
         uid = notice_uid(section.id, notice, current)
-        event = CalendarEvent(uid, notice.day, notice.time, notice.rooms, is_cancelled=True, summary=notice.summary)
-        notices.append(event._replace(stamp=stamps.get(uid, next_stamp)))
+        notices.append(build_notice_event(notice, uid, stamps.get(uid, next_stamp)))
     return current + notices
+
+
+def build_notice_event(notice: MeetingNotice, uid: str, stamp: ChangeStamp) -> CalendarEvent:
+    rooms = tuple(sorted(notice.rooms, key=lambda room: name_sort_key(room.id))) or (NO_ROOM,)
+    return CalendarEvent(uid, notice.day, notice.time, rooms, is_cancelled=True, summary=notice.summary, stamp=stamp)
 
 
 def notice_uid(section_id: str, notice: MeetingNotice, current: Iterable[CalendarEvent]) -> str:

@@ -11,6 +11,7 @@ from typing import Final, NamedTuple
 from ops.services.calendars.calendar_events import (
     CalendarEvent,
     TimeOfDay,
+    build_notice_event,
     dated_events_of_version,
     filter_events_by_room,
     notice_uid,
@@ -60,11 +61,8 @@ class _ShownEvents(NamedTuple):
         event = self.former.get((notice.day, notice.time))
         if event is None:
             return None
-        event = event._replace(is_cancelled=True, summary=notice.summary)
-        if not self.public_id:
-            return event
-        uid = notice_uid(self.public_id, notice, self.current)
-        return event._replace(uid=uid, stamp=self.stamps.get(uid, event.stamp))
+        uid = notice_uid(self.public_id, notice, self.current) if self.public_id else event.uid
+        return build_notice_event(notice, uid, self.stamps.get(uid, event.stamp))
 
 
 def select_public_events(
