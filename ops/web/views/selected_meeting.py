@@ -100,7 +100,9 @@ def selected_meeting(request: Request, follower: LogFollower, booking: Booking) 
     if is_named and (day is None or start is None):
         raise HTTPException(400, translations_for(request)("meeting.bad_link"))
     # A class without a room still meets. Staff come to its page to find it one, unless they look for a cancellation.
-    shows_denial = is_named or isinstance(booking, PersonalBooking) or bool(booking.revision_seqs)
+    # A request that an import repeated has the cancellations of the earlier one, without a revision of its own.
+    has_cancellations = bool(booking.revision_seqs or booking.requirements.cancelled)
+    shows_denial = is_named or isinstance(booking, PersonalBooking) or has_cancellations
     if not (booking.confirmed_seq or (booking.state == DENIED and booking.hours and shows_denial)):
         return None
     editor = booking_editor_for(request, follower, booking)
