@@ -332,7 +332,7 @@ def test_a_replacement_at_an_offered_time_keeps_its_class(site, course, lecturer
     lecturer.fill("Title", "Extra session")
     ProxyClient(site, COORDINATOR, lecturer.submit().url).click("Approve")
     entry = students_week(site, course.name).find(".entry", "Extra session").text()
-    assert "Make-up class" in entry and "9:00–10:00" in entry
+    assert "Make-up class" in entry and "9:00–10:00" in entry and course.name in entry
     assert ProxyClient(site, course.account, meeting_url).count("#replacement") == 1
 
 
@@ -417,6 +417,28 @@ def test_a_meeting_without_a_room_is_cancelled_and_stays_so_when_its_class_is_pl
     assert_shown("2026-09-02", course.room)
     assert site.rows("room", "week", course.room, "--on", "2026-08-26") == []
     site.run("audit", "check")
+
+
+def test_a_meeting_without_a_room_is_restored_after_an_import_has_repeated_its_class(site, course):
+    name, account = f"Crowded {course.name}", f"crowded-{course.account}"
+    path = site.cluster.directory / "crowded.csv"
+
+    def import_class(students):
+        path.write_text(
+            f"Faculty,Course,Hours,Features,Accounts,Students\n1,{name},We 8-9,{course.room},{account},{students}"
+        )
+        site.run("import", path, "--term", TERM, "--yes", "--force", code=1)
+
+    import_class(20)
+    meeting_url = cancel_meeting(linked_requester(site, account), "2026-09-02")
+    import_class(25)
+    coordinator = ProxyClient(site, COORDINATOR, meeting_url)
+    coordinator.click("Show the later request")
+    coordinator.click(coordinator.find("#meetings a", "September 2 "))
+    coordinator.click(coordinator.find("#meeting button"))
+    coordinator.submit()
+    import_class(30)
+    assert students_week(site, name, "2026-09-02").texts(".entry em") == ["No room"]
 
 
 def test_a_meeting_that_was_moved_and_then_cancelled_is_offered_one_replacement(site, course, visit):

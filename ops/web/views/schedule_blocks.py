@@ -222,6 +222,8 @@ class BlockBuilder:
         blocks = [self.build_meeting_block(part, row_room=part.room) for part in status.parts]
         # A problem in any of the rooms must stay visible.
         block = next((block for block in blocks if block.note), blocks[0])
+        if class_name := self._class_of_make_up(status.meeting):
+            block = block._replace(details=[class_name, *block.details])
         place = place_in_words(status.rooms)
         if status.change is not None:
             note = self._change_in_words(status)
@@ -238,6 +240,11 @@ class BlockBuilder:
             if len(status.new_rooms) == len(status.rooms) and not block.room_links:  # the note already names them all
                 return block
         return block._replace(details=[place, *block.details])
+
+    def _class_of_make_up(self, meeting: ScheduledMeeting) -> str:
+        """Return the name of a make-up's class, unless the title that its lecturer chose already has it."""
+        class_booking = self.schedule.class_booking_of(meeting) if meeting.owner else None
+        return "" if class_booking is None or class_booking.name in meeting.name else class_booking.full_name
 
     def _link_to_rooms(self, block: Block, status: MeetingStatus) -> Block:
         day = status.meeting.day

@@ -111,6 +111,11 @@ class DatedSchedule:
     def booking_of(self, meeting: ScheduledMeeting) -> Booking:
         return self._history.booking_by_number(meeting.request)
 
+    def class_booking_of(self, meeting: ScheduledMeeting) -> Booking | None:
+        """Return the class that an exam or a make-up class records, unless its term is hidden."""
+        booking = self._history.find_booking(meeting.requirements.class_booking)
+        return booking if booking is not None and booking.term.name in self._visible_terms else None
+
     def covers(self, day: date) -> bool:
         """Return whether the term's rooms can be booked for a date."""
         return self.calendar is None or day in self.calendar
