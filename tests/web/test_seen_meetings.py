@@ -122,7 +122,7 @@ def follows_event(seen, event):
     return times_of(event) == times_of(seen) and seen["SUMMARY"][:3] in event["SUMMARY"]
 
 
-@pytest.mark.seeds(13, 17, 36)
+@pytest.mark.seeds(13, 17, 36, 50, 54)
 def test_seen_meeting_is_still_there_or_marked(seed, tmp_path):
     with opened_campus() as campus:
         ID_SOURCE.seed("steps")

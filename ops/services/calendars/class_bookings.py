@@ -6,6 +6,7 @@ from ops.services.calendars.class_chains import ClassChain, TermChains, is_short
 from ops.services.calendars.class_exams import find_examined_classes, find_exams
 from ops.services.calendars.class_keys import PublishedClass, class_of_member, classes_of_booking, find_class_by_key
 from ops.services.calendars.published_bookings import is_announcement, shown_versions
+from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.history.booking import Booking
@@ -142,7 +143,9 @@ def announced_denials(history: RequestHistory, bookings: Iterable[Booking]) -> d
     announced = {}
     for denial in denials:
         times = Times.of(denial.hours) - superseded.get(denial.row, ALWAYS)
-        if denial.dated_times(times).times and not trace.last_replacement(denial).dismissed_seq:
+        # A class whose last meetings fall in a new break still gets their notices.
+        calendar = denial.calendar and denial.calendar.without_breaks()
+        if DatedTimes(times, denial.hours, calendar).times and not trace.last_replacement(denial).dismissed_seq:
             announced[denial.number] = times
     return announced
 

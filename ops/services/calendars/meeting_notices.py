@@ -7,6 +7,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping
 from datetime import date
 from functools import cache, partial
+from itertools import pairwise
 from typing import Final, NamedTuple
 
 from ops.services.calendars.published_bookings import published_versions
@@ -15,7 +16,6 @@ from ops.text.meeting_notes import name_of_cancelled
 from ops.text.places import Place
 from projections.rooms.domain.meeting_times import format_time_of_day
 from projections.rooms.domain.periods import NEVER, Times
-from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_schedule import ScheduledMeeting, TermSchedule
@@ -58,8 +58,8 @@ def find_notices(
     for booking in bookings:
         complete = history.booking(booking.row, booking.seq)
         denied_times = denials.get(booking.number, NEVER)
-        calendars = _earlier_calendars(history, complete)
-        for part in schedule_of(booking.term.name).lost_meetings(complete, denied_times, calendars):
+        versions = _versions_before_new_dates(history, complete)
+        for part in schedule_of(booking.term.name).lost_meetings(complete, denied_times, versions):
             if not isinstance(booking, PersonalBooking) or booking.is_own_part(part):
                 parts_by_day[part.day].append(part)
 
@@ -78,12 +78,12 @@ def find_notices(
     return dict(notices)
 
 
-def _earlier_calendars(history: RequestHistory, booking: Booking) -> list[TermCalendar]:
-    """Return the term's former dates under which readers have seen a booking."""
+def _versions_before_new_dates(history: RequestHistory, booking: Booking) -> list[Booking]:
+    """Return a booking as readers saw it before each change of its term's dates."""
     if booking.at(booking.number).calendar == booking.calendar:  # the usual case, which needs no timeline
         return []
-    calendars = dict.fromkeys(version.calendar for version in published_versions(history, booking))
-    return [calendar for calendar in calendars if calendar is not None and calendar != booking.calendar]
+    pairs = pairwise(published_versions(history, booking))
+    return [old for old, new in pairs if old.calendar is not None and old.calendar != new.calendar]
 
 
 def _heading(status: MeetingStatus) -> str | None:

@@ -122,7 +122,7 @@ def _events_of_denial(history: RequestHistory, denial: Booking, times: Times) ->
             yield event._replace(uid=f"{name_digest}-{event.day:%Y%m%d}-{start}-{end}")
 
     as_listed = denial.at(denial.number)  # with the meetings that a cancellation or a break has removed since
-    listed_events = events_during(as_listed, ALWAYS, TermCalendar(calendar.first, calendar.last))
+    listed_events = events_during(as_listed, ALWAYS, calendar.without_breaks())
     former = {(event.day, event.time): event for event in listed_events}
     return _ShownEvents(list(events_during(denial, times, calendar)), former)
 

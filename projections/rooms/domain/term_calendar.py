@@ -163,6 +163,9 @@ class TermCalendar:
         start = self.week_one_start
         return start + timedelta(days=(weekday - start.weekday()) % len(DAYS), weeks=week - 1)
 
+    def without_breaks(self) -> TermCalendar:
+        return TermCalendar(self.first, self.last) if self.breaks else self
+
     def break_on(self, day: date) -> Break | None:
         return next((term_break for term_break in self.breaks if term_break.first <= day <= term_break.last), None)
 

@@ -234,12 +234,12 @@ class TermSchedule:
             yield from self._former_meetings(denial, day, times)
 
     def lost_meetings(
-        self, booking: Booking, denied_times: Times, earlier_calendars: Sequence[TermCalendar]
+        self, booking: Booking, denied_times: Times, earlier_versions: Sequence[Booking]
     ) -> list[ScheduledMeeting]:
         """Return a booking's former meetings on all dates on which one has left its time.
 
-        They include those that a break has removed since one of the `earlier_calendars`. A week does not list these,
-        because it marks the whole day.
+        They include those that a break has removed from `earlier_versions` (see `slots_lost_to_breaks`). A week does
+        not list these, because it marks the whole day.
         """
         if self._calendar is None:
             return []
@@ -247,8 +247,8 @@ class TermSchedule:
         if _may_have_former_meetings(booking):
             for day in self._find_former_meetings(booking, self._calendar, denied_times).days_with_lost_meetings():
                 parts += self._former_meetings(booking, day, denied_times)
-        if earlier_calendars:
-            for day, slot in slots_lost_to_breaks(booking, denied_times, earlier_calendars):
+        if earlier_versions:
+            for day, slot in slots_lost_to_breaks(self._calendar, earlier_versions, denied_times):
                 parts.append(self._build_meeting(booking, day, *slot)._replace(change=MeetingChange(CANCELLED)))
         return [part for part in parts if self.was_open_at(part.day, part.start)]
 

@@ -279,21 +279,26 @@ class FormerMeetings:
 
 
 def slots_lost_to_breaks(
-    booking: Booking, denied_times: Times, earlier_calendars: Iterable[TermCalendar]
-) -> list[tuple[date, MeetingSlot]]:
-    """Return the meetings that a booking would have under its term's earlier dates, and that now fall in a break."""
-    calendar = booking.calendar
-    assert calendar is not None, "only a term with dates has breaks"
-    version = _build_version(booking)
-    if booking.state == DENIED:
-        version = version._replace(times_by_room=((None, denied_times),))
-    lost = []
-    for earlier in earlier_calendars:
-        meetings = sorted(version.meetings(earlier) - version.meetings(calendar))
-        for day in filter(calendar.break_on, dict.fromkeys(meeting.day for meeting in meetings)):
-            remaining = version.slots_on(calendar, day)
-            lost += [(day, slot) for slot in version.slots_on(earlier, day) if slot not in remaining]
-    return list(dict.fromkeys(lost))
+    calendar: TermCalendar, earlier_versions: Iterable[Booking], denied_times: Times
+) -> Iterator[tuple[date, MeetingSlot]]:
+    """Yield the meetings that a booking had when their days became breaks.
+
+    `earlier_versions` are the booking before each change of its term's dates, oldest first.
+    """
+    days = [
+        first + timedelta(offset) for first, last, _ in calendar.breaks for offset in range((last - first).days + 1)
+    ]
+    last_versions: dict[date, tuple[_BookingVersion, TermCalendar]] = {}
+    for booking in earlier_versions:
+        earlier = booking.calendar
+        assert earlier is not None, "a term without dates has no meetings"
+        version = _build_version(booking)
+        if booking.state == DENIED:
+            version = version._replace(times_by_room=((None, denied_times),))
+        last_versions |= {day: (version, earlier) for day in days if day in earlier and not earlier.break_on(day)}
+    for day, (version, earlier) in last_versions.items():
+        remaining = version.slots_on(calendar, day)  # a booking for particular dates ignores breaks
+        yield from ((day, slot) for slot in version.slots_on(earlier, day) if slot not in remaining)
 
 
 def times_without_rooms(booking: Booking) -> Times:
