@@ -166,8 +166,6 @@ def test_term_with_meeting_times_has_no_redundant_figures(site):
 def book(site, name, room, when, *options):
     """Book section 01 of a course, and return its transaction id."""
     transaction = f"{name}-{room}"
-    if when[0].isalpha():  # another test counts the meetings that a break in October cancels
-        options += "--until", "2026-10-02"
     site.run(
         "request", name, 1, 0, "--faculty", 1, "--group", "01", "--need", room, "--when", when,
         "--transaction-id", transaction, "--new", *options,
