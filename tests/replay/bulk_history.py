@@ -13,6 +13,7 @@ from projections.rooms.directory.import_answers import HEADERS_PER_FACULTY_MAX
 from projections.rooms.directory.left_out_rows import REMARK_VALUES_MAX, REMARKS_MAX, LeftOutRow, Remark
 from projections.rooms.domain.attribution import PROXY, Attribution
 from projections.rooms.domain.catalog import OwningFaculty, Room
+from projections.rooms.domain.origin import origin_of_answer
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import EVENTS_PROGRAM, Requirements
 from projections.rooms.domain.taken_dates import Substitute
@@ -55,8 +56,8 @@ class BulkHistory:
 
     def steps(self):
         """Send each command, and yield after it."""
-        bookings = self._bookings, self._corrections, self._exam, self._taken_dates, self._pending_requests
-        for part in (self._directory, self._term, *bookings):
+        bookings = self._bookings, self._corrections, self._exam, self._taken_dates, self._denied_class
+        for part in (self._directory, self._term, *bookings, self._pending_requests):
             for command in part():
                 self.log.append(str(command))
                 answer, seq = self.campus.send(command)
@@ -217,6 +218,20 @@ class BulkHistory:
         every_room = self._request("fair", Requirements(dates=later_taken), partial=True)
         yield every_room._replace(classrooms=100)
         yield self._correction(amendments=(Amendment(1, "around", hours=later_hours, unplaced=later_taken),))
+
+    def _denied_class(self):
+        """Cancel meetings of a class without a room, which is denied again and then booked."""
+        requirements = Requirements(hours=to_hours([(weekday, 1_140, 1_200) for weekday in MEMBERS]))
+        yield self._request("roomless", requirements)._replace(classrooms=100)
+        for number in MEMBERS:
+            cancelled = day(number + 2, number)
+            yield self._correction(
+                amendments=(Amendment(1, "roomless", cancels=True),), first=cancelled, last=cancelled
+            )
+        origin = origin_of_answer(self.campus.history.bookings_with_id("roomless")[0].number)
+        yield self._request("roomless again", requirements._replace(origin=origin))._replace(classrooms=100)
+        origin = origin_of_answer(self.campus.history.bookings_with_id("roomless again")[0].number)
+        yield self._request("placed", requirements._replace(origin=origin), planned="G1")
 
     def _exam(self):
         """Book an exam in planned rooms, and make the primary replace them after a closure and after releases."""

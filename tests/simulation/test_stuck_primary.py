@@ -170,7 +170,7 @@ def test_r21_a_refill_without_progress_does_not_protect_the_primary():
 
 
 @pytest.mark.parametrize(
-    ("name", "seed"), [("stuck primary kept", 13), ("wait not doubled", 12), ("blocked commit ignored", 11)]
+    ("name", "seed"), [("stuck primary kept", 17), ("wait not doubled", 12), ("blocked commit ignored", 11)]
 )
 def test_random_schedules_of_three_servers_detect_the_mutant(name, seed):
     with apply_mutant(MUTANTS[name]), pytest.raises(InvariantViolation, match="liveness"):

@@ -25,7 +25,8 @@ def get(tmp_path_factory):
 
     def get(path, accept, token=valid_token):
         headers = [(b"accept", accept.encode()), (b"authorization", f"Bearer {token}".encode())]
-        scope = {"type": "http", "method": "GET", "raw_path": path.encode(), "query_string": b"", "headers": headers}
+        address = {"path": path, "raw_path": path.encode(), "query_string": b""}
+        scope = {"type": "http", "method": "GET", "headers": headers, **address}
         messages = asyncio.Queue()
         asyncio.run(Dispatcher(api, ENDPOINTS)(scope, asyncio.Queue().get, messages.put))
         start, body = messages.get_nowait(), messages.get_nowait()
