@@ -47,7 +47,8 @@ def require_class(history: RequestHistory, actor: Actor, number: str) -> Booking
 
 def require_class_in_term(booking: Booking, term: str) -> None:
     """Check that students of a class would see a booking of `term`: its own term, or a year that overlaps it."""
-    year, calendar = year_calendar(term), booking.calendar
+    year = year_calendar(term)
+    calendar = booking.calendar
     is_in_year = year is not None and calendar is not None and calendar.overlaps(year)
     if term != booking.term.name and not is_in_year:
         values = {"name": booking.full_name, "term": booking.term.name}

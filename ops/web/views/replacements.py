@@ -25,7 +25,7 @@ _USUAL_STARTS: Final = range(8 * 60, 19 * 60, 60)
 
 
 def find_replacement(history: RequestHistory, booking: PersonalBooking, cancelled: Occurrence) -> Booking | None:
-    """Return the pending or booked replacement of a cancelled meeting, whoever asked for it."""
+    """Return the pending or booked replacement of a cancelled meeting, by any requester."""
     if (class_booking := _replaced_class(history, booking)) is None:
         candidates = [each for each in history.bookings_of_owner(booking.account) if each.number != booking.number]
     else:

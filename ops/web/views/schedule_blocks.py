@@ -234,7 +234,8 @@ class BlockBuilder:
         if self.audience.is_public and not self._is_own(status.meeting):
             block = self._link_to_rooms(block, status)
         if status.new_rooms:
-            new_place, former_place = place_in_words(status.new_rooms), place_in_words(status.former_rooms)
+            new_place = place_in_words(status.new_rooms)
+            former_place = place_in_words(status.former_rooms)
             move = self.translate("placements.moved", to=new_place, room=former_place)
             block = block._replace(note=f"{move}. {block.note}" if block.note else move)
             if len(status.new_rooms) == len(status.rooms) and not block.room_links:  # the note already names them all

@@ -305,7 +305,8 @@ class RoomsChecker:
 
     def _amend_denial(self, term: CheckedTerm, transaction: Transaction, correction: events.Corrected) -> None:
         """Check that a correction only cancels or restores meetings of a denied request, and apply it."""
-        name, old = format_transaction(transaction), term.denied[transaction]
+        name = format_transaction(transaction)
+        old = term.denied[transaction]
         new = old._replace(request=events.Amended(*correction.amendments[0]).applied_to(old.request))
         if self._directory.format_level < 7:
             self._report_violation("activation", f"{name} is amended although it was denied, below format level 7")

@@ -33,7 +33,7 @@ NOTICE_WEEKS: Final = 2
 
 
 class MeetingChange(NamedTuple):
-    """What became of a meeting: it was MOVED to other rooms, RESCHEDULED, CANCELLED or UNLISTED.
+    """The change to a meeting: it was MOVED to other rooms, RESCHEDULED, CANCELLED or UNLISTED.
 
     to                its present time; None if it was cancelled, or if no single new meeting corresponds to it
     rooms             its present rooms or, if it was MOVED, the new ones among them; none if it has no room
@@ -93,7 +93,7 @@ class _ClassBooking(NamedTuple):
 
 
 class ScheduleReader(NamedTuple):
-    """What decides which former meetings a schedule reports.
+    """The criteria for the former meetings that a schedule reports.
 
     hides_drafts        omit what a booking only had while its term was a draft
     account             a requester, who has also seen the rooms that they only asked for
@@ -152,7 +152,7 @@ class FormerMeetings:
 
     def days_with_lost_meetings(self) -> list[date]:
         """Return the dates on which a meeting has left its time. `on` may no longer report it."""
-        *earlier, current = (version.meetings(self._calendar) for version in self._versions)
+        *earlier, current = [version.meetings(self._calendar) for version in self._versions]
         return sorted({meeting.day for meetings in earlier for meeting in sorted(meetings - current)})
 
     def _needs_notice(self, index: int, slot: MeetingSlot, day: date) -> bool:
@@ -199,7 +199,7 @@ class FormerMeetings:
         return MeetingChange(MOVED if now == when else RESCHEDULED, now, rooms, request)
 
     def _has_left_list(self, meeting: Occurrence) -> bool:
-        """Return whether a lost meeting belongs to a class without a room, and nobody has cancelled it."""
+        """Return whether a lost meeting belongs to a class without a room, and is not cancelled."""
         booking = self._booking
         return booking.state == DENIED and meeting in _build_version(booking).meetings(self._calendar)
 

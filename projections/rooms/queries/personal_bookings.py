@@ -50,7 +50,7 @@ class PersonalBooking(Booking):
 
     @property
     def denied_times(self) -> Times:
-        """The meetings that a denied class still has, whoever teaches them."""
+        """The meetings that a denied class still has, with any instructor."""
         return Times.of(self.hours) - self.superseded
 
     def to_state(self) -> BookingState:
