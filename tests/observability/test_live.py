@@ -321,7 +321,8 @@ def check_alerts(url):
 def check_exposed_metrics(endpoints):
     # This metric exists only if a request spanned the failover. test_against_client.py checks it.
     exposed = exposed_metrics(endpoints, "rsm_", "aulario_") | {"aulario_failover_wait_seconds"}
-    assert exposed == documented_metrics("rsm|aulario") - {OF_ENGINE}
+    # Only a reserve exports its state, which tests/process/test_reserve.py checks.
+    assert exposed == documented_metrics("rsm|aulario") - {OF_ENGINE, "rsm_reserve_state"}
     assert unexplained_label_values(endpoints) == set()
     for http in endpoints:
         with urlopen(f"{http}/metrics", timeout=WITHIN_S) as answer:

@@ -396,7 +396,7 @@ def test_instructor_sees_a_published_term_in_which_lecturers_cannot_book(site, t
     assert "Optics" in page.text("h1") and "Cancel" not in page.texts("main button")
     page.goto("/mi-semana")
     page.click("Add to my calendar")
-    assert "Open in my calendar app" in page.text("main")
+    assert page.count("main a[href^=webcal]") == 1
 
 
 @pytest.mark.parametrize(
