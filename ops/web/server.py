@@ -39,6 +39,7 @@ from ops.web.forked_workers import ForkedWorkerPool
 from ops.web.grant_forwarding import forward_grants_to_primary
 from ops.web.live_updates import Freshness, LiveUpdateHub, UpdatesMissed, freshness_to_dict
 from ops.web.navigation import NavigationEntry
+from ops.web.page_contexts import PageContext, render_and_free
 from ops.web.render_throttle import RenderThrottle
 from ops.web.request_limits import RequestLimitMiddleware
 from ops.web.requester_routes import RequesterRoutes
@@ -224,7 +225,7 @@ def render_template(request: Request, template: str, status: int = 200, **values
         "search_path": next((part.search_path for part in site.apps if part.search_path), None),
         "help_path": next((part.help_path for part in site.apps if part.help_path), None),
     }
-    return HTMLResponse(site.templates.get_template(template).render(common_values | values), status)
+    return HTMLResponse(render_and_free(site.templates.get_template(template), common_values | values), status)
 
 
 def _navigation_entries(request: Request) -> list[NavigationEntry]:
@@ -299,6 +300,7 @@ def _template_environment(app_folders: tuple[tuple[str, Path], ...]) -> Environm
     app_loader = PrefixLoader({name: FileSystemLoader(folder / "templates") for name, folder in app_folders})
     loader = ChoiceLoader([FileSystemLoader(HERE / "templates"), app_loader])
     environment = Environment(loader=loader, auto_reload=False, **_TEMPLATE_OPTIONS)
+    environment.context_class = PageContext
     environment.filters["upper_first"] = lambda text: text[:1].upper() + text[1:]
     return environment
 

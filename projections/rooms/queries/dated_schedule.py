@@ -274,15 +274,14 @@ class TermSchedule:
         """Yield the meetings that a request had on a date, each with what became of it."""
         if self._calendar is None:
             return
-        for slot, change, was_single_date in self._find_former_meetings(booking, self._calendar, denied_times).on(day):
+        former_meetings = self._find_former_meetings(booking, self._calendar, denied_times)
+        for slot, change, was_single_date in former_meetings.on(day, partial(self._is_room_closed, day=day)):
             yield self._build_meeting(booking, day, *slot)._replace(change=change, was_single_date=was_single_date)
 
     def _find_former_meetings(self, booking: Booking, calendar: TermCalendar, denied_times: Times) -> FormerMeetings:
         key = booking.row, denied_times
         if key not in self._former_meetings_of:
-            self._former_meetings_of[key] = FormerMeetings(
-                self._history, booking, calendar, self._reader, self._is_room_closed, denied_times
-            )
+            self._former_meetings_of[key] = FormerMeetings(self._history, booking, calendar, self._reader, denied_times)
         return self._former_meetings_of[key]
 
     def _is_room_closed(self, position: int, day: date) -> bool:

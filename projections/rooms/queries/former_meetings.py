@@ -109,7 +109,7 @@ class ScheduleReader(NamedTuple):
 class FormerMeetings:
     """The former meetings of a confirmed booking, or of a list's class without a room, in a term with dates.
 
-    `denied_times` are the meetings that a denied class still has. `is_room_closed` takes a position and a date.
+    `denied_times` are the meetings that a denied class still has.
     """
 
     def __init__(
@@ -118,21 +118,22 @@ class FormerMeetings:
         booking: Booking,
         calendar: TermCalendar,
         reader: ScheduleReader,
-        is_room_closed: Callable[[int, date], bool],
         denied_times: Times = NEVER,
     ) -> None:
         self._history = history
         self._booking = booking
         self._calendar = calendar
         self._reader = reader
-        self._is_room_closed = is_room_closed
         if booking.state == DENIED:
             self._versions = _versions_of_denial(history, booking, denied_times, reader)
         else:
             self._versions = _versions_of_booking(history, booking, reader)
 
-    def on(self, day: date) -> Iterator[FormerMeeting]:
-        """Yield the meetings that are no longer at their time and room on a date, the most recently seen first."""
+    def on(self, day: date, is_room_closed: Callable[[int], bool]) -> Iterator[FormerMeeting]:
+        """Yield the meetings that are no longer at their time and room on a date, the most recently seen first.
+
+        `is_room_closed` takes a room's position.
+        """
         if len(self._versions) < 2:
             return
         newer_slots = set(self._versions[-1].slots_on(self._calendar, day))
@@ -140,7 +141,7 @@ class FormerMeetings:
         for index in reversed(range(len(self._versions) - 1)):
             slots = self._versions[index].slots_on(self._calendar, day)
             for slot in slots:
-                if slot in newer_slots or not self._needs_notice(index, slot, day):
+                if slot in newer_slots or not self._needs_notice(index, slot, day, is_room_closed):
                     continue
                 change = self._find_change(index, slot, day)
                 # A meeting that has left its time is reported only in the rooms that it had last.
@@ -155,7 +156,7 @@ class FormerMeetings:
         *earlier, current = [version.meetings(self._calendar) for version in self._versions]
         return sorted({meeting.day for meetings in earlier for meeting in sorted(meetings - current)})
 
-    def _needs_notice(self, index: int, slot: MeetingSlot, day: date) -> bool:
+    def _needs_notice(self, index: int, slot: MeetingSlot, day: date, is_room_closed: Callable[[int], bool]) -> bool:
         """Return whether people may still look for a meeting in a slot that the version after `index` dropped."""
         old, new = self._versions[index : index + 2]
         calendar = self._calendar
@@ -174,7 +175,7 @@ class FormerMeetings:
             if not any(meets(old, week) and not meets(new, week) for week in weeks_since_change):
                 return True
         # The class has just met in this slot, or will return to it. A closed room keeps saying where its classes are.
-        is_closed = slot.room is not None and self._is_room_closed(slot.room, day)
+        is_closed = slot.room is not None and is_room_closed(slot.room)
         first_week = earlier_weeks.start if is_closed else -NOTICE_WEEKS
         return any(meets(new, week) for week in range(first_week, calendar.week_count - calendar.week_of(day) + 1))
 
