@@ -1,5 +1,7 @@
 """A student's address follows one class of one term, whatever happens to its name and its bookings."""
 
+import gc
+import weakref
 from random import Random
 
 import pytest
@@ -30,6 +32,24 @@ def test_namesakes_of_two_faculties_have_their_own_keys(campus):
     assert campus.week_of(FIRST) == ["Mo 8"]
     assert campus.week_of("Physics 01~T~2") == ["Fr 14"]
     assert campus.week_of("Physics 01") == ["Mo 8", "Fr 14"]
+
+
+def test_outdated_classes_are_freed_without_a_garbage_collection(tmp_path):
+    campus = StudentCampus(tmp_path)
+    campus.add("Physics 01", "MO 08:00-10:00", transaction_id="physics")
+    history = RequestHistory.of(campus.batches)
+    [booking] = history.bookings_with_id("physics")
+    gc.disable()
+    try:
+        chain = weakref.ref(classes_of_booking(history, booking)[0].chain)
+        count = len(campus.batches)
+        campus.add("Law 01", "TU 08:00-10:00")
+        for batch in campus.batches[count:]:
+            history.apply(batch)
+        classes_of_booking(history, booking)
+        assert chain() is None
+    finally:
+        gc.enable()
 
 
 def test_undone_booking_does_not_make_its_class_cancelled(campus):

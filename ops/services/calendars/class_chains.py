@@ -141,6 +141,10 @@ class TermChains:
         index: Index = self._indexes[key]
         return index
 
+    def discard_indexes(self) -> None:
+        """The indexes refer to these classes, so both would otherwise last until a full garbage collection."""
+        self._indexes = {}
+
     def chain_of(self, member: ClassMember) -> ClassChain:
         first = self._first_member(member)
         if first not in self._chains:
@@ -220,12 +224,20 @@ class TermChains:
 
 def term_chains(history: RequestHistory, term: str) -> TermChains:
     # Another thread may see an event that is half applied, so threads share no results.
-    return _cached_term_chains(history, term, history.seq, threading.get_ident())
+    latest = _latest_term_chains(history, term, threading.get_ident())
+    seq = history.seq
+    if seq not in latest:
+        for outdated in latest.values():
+            outdated.discard_indexes()
+        latest.clear()
+        latest[seq] = TermChains(history, term)
+    return latest[seq]
 
 
 @lru_cache(maxsize=8)
-def _cached_term_chains(history: RequestHistory, term: str, _seq: int, _thread: int) -> TermChains:
-    return TermChains(history, term)
+def _latest_term_chains(_history: RequestHistory, _term: str, _thread: int) -> dict[int, TermChains]:
+    """Return the place for a term's classes. Its only key is the event after which they are valid."""
+    return {}
 
 
 class _Namesakes:
