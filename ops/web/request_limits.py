@@ -3,6 +3,7 @@
 The pages and the API refuse a request before they route it, so no handler needs a limit of its own.
 """
 
+import gc
 from collections.abc import Callable, Iterator
 from typing import Final, NamedTuple
 
@@ -20,6 +21,7 @@ PARAMETER_CHARS_MAX: Final = 10_000
 ADDRESS_BYTES_MAX: Final = 64_000
 """Bounds the number of parameters. An address may name every room of a term."""
 
+_LARGE_REQUEST_BYTES: Final = 5_000
 _NAME_SHOWN_MAX: Final = 40
 _COOKIE_PREFIX: Final = "aulario"
 _READ_HEADERS: Final = frozenset({
@@ -79,12 +81,24 @@ class RequestLimitMiddleware:
         self._render_refusal = render_refusal
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        if scope["type"] == "lifespan" or (part := find_overlong_part(scope)) is None:
+        if scope["type"] == "lifespan":
+            await self._app(scope, receive, send)
+            return
+        if (part := find_overlong_part(scope)) is None:
             await self._app(scope, receive, send)
         elif scope["type"] == "websocket":
             await WebSocketClose()(scope, receive, send)
         else:
             await self._render_refusal(Request(_without_long_parts(scope)), part)(scope, receive, send)
+        # Reference cycles can hold a request, such as the traceback that itsdangerous keeps for an invalid cookie.
+        # The collector counts objects, not bytes, so hundreds of large requests would pile up before it runs.
+        if _size_of_head(scope) > _LARGE_REQUEST_BYTES:
+            gc.collect(1)
+
+
+def _size_of_head(scope: Scope) -> int:
+    header_bytes = sum(len(value) for _, value in scope["headers"])
+    return len(scope["raw_path"]) + len(scope["query_string"]) + header_bytes
 
 
 def _without_long_parts(scope: Scope) -> Scope:
