@@ -39,6 +39,9 @@ def room_counts(page: Client) -> tuple[int, ...]:
 
 
 def test_room_map_after_any_event_matches_a_replay(site, browse, visit, tmp_path):
+    # A request takes one batch or two, so the module's seven commands alone may give too few.
+    for number in range(4):
+        site.run("request", "--faculty", 2, f"Otro programa {number}", 1, 0)
     # LMDB lets a process open a file only once, and the server has this one open. The cluster is idle.
     shutil.copy(site.cluster.config.server("a").data / DATA_FILE, tmp_path)
     with open_log_readonly(tmp_path) as log:
