@@ -118,8 +118,8 @@ class InvariantChecker:
             last_seq = batch.last_seq
             self.committed.setdefault(last_seq, batch)
             if last_seq > self.committed_seq:
+                self.committed_seq = last_seq
                 self._committed_seq_by_epoch[epoch] = last_seq
-            self.committed_seq = max(self.committed_seq, last_seq)
             if self._hash_by_first_seq.setdefault(batch.first_seq, batch.hash) != batch.hash:
                 raise InvariantViolation("I4", f"{node} committed a different batch at seq {batch.first_seq}")
 
