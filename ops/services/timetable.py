@@ -133,7 +133,7 @@ def term_break_notes(calendar: TermCalendar | None, translate: Translations) -> 
     """Name the breaks, during which single bookings may take the place of weekly meetings."""
     if calendar is None or not calendar.breaks:
         return []
-    breaks = (f"{date_range_in_words(first, last, translate)} ({name})" for first, last, name in calendar.breaks)
+    breaks = (f"{date_range_in_words(first, last, translate)} ({name})" for first, last, name, _ in calendar.breaks)
     return [translate("placements.breaks", breaks="; ".join(breaks))]
 
 

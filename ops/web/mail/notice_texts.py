@@ -169,7 +169,7 @@ def describe_term_dates(change: BookingStep, translate: Translations) -> Iterato
     if old is None or new is None:
         return
     for key, breaks, others in (("break", new.breaks, old.breaks), ("no_break", old.breaks, new.breaks)):
-        for first, last, name in sorted(set(breaks) - set(others)):
+        for first, last, name, _ in sorted(set(breaks) - set(others)):
             yield translate(f"mail.dates.{key}", name=name, days=date_range_in_words(first, last, translate))
     if (old.first, old.last) != (new.first, new.last):
         yield translate("mail.dates.term", term=term, days=date_range_in_words(new.first, new.last, translate))

@@ -1,4 +1,16 @@
-"""The calendar of a term: its first day, last day and breaks, and conversions between dates and numbered weeks."""
+"""The calendar of a term: its first day, last day and breaks, and conversions between dates and numbered weeks.
+
+Times are stored by week and weekday. A break of one day can name the date on which its classes meet; the two dates
+then exchange their places. If the classes of Monday, February 15 meet on Tuesday, February 16, that week's stored
+Monday is February 16, and its stored Tuesday is the holiday. Everything weekly follows: classes, closures and opening
+hours. Only `TermCalendar` converts, so a date's own `weekday()` must never select stored times:
+
+- from a date: `stored_week`, `stored_weekday`, and `days` or `times` for a range of dates;
+- to a date: `date_of` and `occurrences`;
+- for display: `week_of`, `week_start`, `break_on` and `break_made_up_on`.
+
+Stored weeks are not in chronological order: a holiday of week 1 can be made up in week 13.
+"""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
@@ -35,6 +47,10 @@ _CALENDAR_PROBLEMS: Final = {
     "break_reversed": "the break {name} ends on {last}, before it begins on {first}",
     "break_outside": "the break {name} ({day}) is not within the term, {first} to {last}",
     "break_twice": "two breaks begin on {day}: {name} and {other}",
+    "exchange_days": "the break {name} lasts several days; only a break of one day can move its classes",
+    "exchange_outside": "the classes of {name} cannot meet on {day}, which is not within the term, {first} to {last}",
+    "exchange_same": "the classes of {name} cannot meet on the day of that break, {day}; choose another date",
+    "exchange_twice": "the breaks {name} and {other} both use {day} to move their classes; choose another date",
     "no_break": "no break begins on {day}",
 }
 
@@ -68,11 +84,21 @@ class InvalidCalendar(InvalidDates):
 
 
 class Break(NamedTuple):
-    """A holiday or an exam period, including both ends. Weekly meetings do not take place during a break."""
+    """A holiday or an exam period, including both ends. Weekly meetings do not take place during a break.
+
+    With `classes_meet_on`, the weekly meetings of a one-day break take place on that date, instead of the date's own.
+    Another break that covers that date cancels them, like any other meetings.
+    """
 
     first: date
     last: date
     name: str
+    classes_meet_on: date | None = None
+
+    def to_plain(self) -> tuple[str, ...]:
+        """Return the fields as text, without `classes_meet_on` if it is None."""
+        fields = str(self.first), str(self.last), self.name
+        return fields if self.classes_meet_on is None else (*fields, str(self.classes_meet_on))
 
 
 class Occurrence(NamedTuple):
@@ -88,7 +114,8 @@ class TermCalendar:
     """The dates of a term. Raises InvalidDates.
 
     Week 1 contains the first day. Weeks begin on Monday, or on Sunday if the term does. `term_days` and `class_days`
-    hold, for each weekday from Monday, the weeks in which that day is within the term, and also outside all breaks.
+    hold, for each stored weekday from Monday, the stored weeks in which that day is within the term, and also outside
+    all breaks. `exchanges` holds the date of each break that moves its classes, and the date on which they meet.
     """
 
     first: date
@@ -96,14 +123,18 @@ class TermCalendar:
     breaks: tuple[Break, ...] = ()
     term_days: tuple[Weeks, ...] = field(init=False, repr=False, compare=False)
     class_days: tuple[Weeks, ...] = field(init=False, repr=False, compare=False)
+    exchanges: tuple[tuple[date, date], ...] = field(init=False, repr=False, compare=False)
 
     def __post_init__(self) -> None:
-        object.__setattr__(self, "breaks", tuple(sorted(set(self.breaks))))
+        object.__setattr__(self, "breaks", tuple(sorted(set(self.breaks), key=Break.to_plain)))
         self._validate()
+        self._validate_exchanges()
+        exchanges = tuple((each.first, each.classes_meet_on) for each in self.breaks if each.classes_meet_on)
+        object.__setattr__(self, "exchanges", exchanges)
         term_days = self._weeks_by_day(self.first, self.last)
         class_days = term_days
-        for first, last, _ in self.breaks:
-            days_off = self._weeks_by_day(first, last)
+        for term_break in self.breaks:
+            days_off = self._weeks_by_day(term_break.first, term_break.last)
             class_days = tuple(weeks & ~off_weeks for weeks, off_weeks in zip(class_days, days_off, strict=True))
         object.__setattr__(self, "term_days", term_days)
         object.__setattr__(self, "class_days", class_days)
@@ -117,7 +148,7 @@ class TermCalendar:
             raise InvalidCalendar("weeks", most=WEEKS_MAX, number=self.week_count)
         if len(self.breaks) > BREAKS_MAX:
             raise InvalidCalendar("breaks", most=BREAKS_MAX, number=len(self.breaks))
-        for first, last, name in self.breaks:
+        for first, last, name, _ in self.breaks:
             if not is_name(name):
                 raise InvalidCalendar("break_name", day=first, fault=find_name_error(name))
             if last < first:
@@ -128,6 +159,22 @@ class TermCalendar:
             if earlier.first == later.first:  # a break is removed by its first day
                 raise InvalidCalendar("break_twice", day=earlier.first, name=earlier.name, other=later.name)
 
+    def _validate_exchanges(self) -> None:
+        names_by_day: dict[date, str] = {}
+        for first, last, name, target in self.breaks:
+            if target is None:
+                continue
+            if first != last:
+                raise InvalidCalendar("exchange_days", name=name)
+            if target not in self:
+                raise InvalidCalendar("exchange_outside", name=name, day=target, first=self.first, last=self.last)
+            if target == first:
+                raise InvalidCalendar("exchange_same", name=name, day=target)
+            for day in (first, target):
+                if day in names_by_day:
+                    raise InvalidCalendar("exchange_twice", name=names_by_day[day], other=name, day=day)
+                names_by_day[day] = name
+
     @staticmethod
     def from_plain(first: str, last: str, breaks: Iterable[Sequence[str]] = ()) -> TermCalendar:
         """Build a calendar from YYYY-MM-DD strings, as in `to_plain`. Raises InvalidDates."""
@@ -135,8 +182,7 @@ class TermCalendar:
 
     def to_plain(self) -> tuple[Any, ...]:
         """Return the first day, the last day and the breaks, with dates as YYYY-MM-DD."""
-        breaks = tuple((str(first), str(last), name) for first, last, name in self.breaks)
-        return str(self.first), str(self.last), breaks
+        return str(self.first), str(self.last), tuple(map(Break.to_plain, self.breaks))
 
     @property
     def week_one_start(self) -> date:
@@ -155,19 +201,45 @@ class TermCalendar:
         return self.first <= day <= self.last
 
     def week_of(self, day: date) -> int:
-        """Return the number of the week that contains a date."""
+        """Return the number of the week that contains a date, as people count it. See also `stored_week`."""
         return (day - self.week_one_start).days // len(DAYS) + 1
 
+    def week_start(self, week: int) -> date:
+        """Return the first date of a week, as people count it."""
+        return self.week_one_start + timedelta(weeks=week - 1)
+
+    def stored_week(self, day: date) -> int:
+        """Return the number of the week under which the times of a date are stored."""
+        return self.week_of(self.exchanged_date(day))
+
+    def stored_weekday(self, day: date) -> int:
+        """Return the weekday (0 for Monday) under which the times of a date are stored: that of its classes."""
+        return self.exchanged_date(day).weekday()
+
     def date_of(self, week: int, weekday: int) -> date:
-        """Return the date of a weekday (0 for Monday) in a numbered week."""
-        start = self.week_one_start
-        return start + timedelta(days=(weekday - start.weekday()) % len(DAYS), weeks=week - 1)
+        """Return the date on which the times of a stored week and weekday (0 for Monday) take place."""
+        return self.exchanged_date(self._usual_date(week, weekday))
+
+    def exchanged_date(self, day: date) -> date:
+        """Return the date with which a date has exchanged its place, or else the date itself."""
+        for holiday, target in self.exchanges:
+            if day == holiday:
+                return target
+            if day == target:
+                return holiday
+        return day
 
     def without_breaks(self) -> TermCalendar:
+        """Return the calendar without breaks, and therefore without exchanges: stored times may get other dates."""
         return TermCalendar(self.first, self.last) if self.breaks else self
 
     def break_on(self, day: date) -> Break | None:
         return next((term_break for term_break in self.breaks if term_break.first <= day <= term_break.last), None)
+
+    def break_made_up_on(self, day: date) -> Break | None:
+        """Return the break whose classes meet on a date, unless another break has cancelled them."""
+        made_up = next((term_break for term_break in self.breaks if term_break.classes_meet_on == day), None)
+        return None if made_up is None or self.break_on(day) else made_up
 
     def times(self, first: date, last: date, hours: Hours = ()) -> Times:
         """Return the times from `first` to `last` inclusive, optionally only at some weekly hours.
@@ -187,7 +259,10 @@ class TermCalendar:
         days = [occurrence.day for occurrence in self.occurrences(Times.of(hours))]
         suggestion = min(days, key=lambda day: (day < first, abs(day - first)), default=None)
         weekdays = " or ".join(dict.fromkeys(_DAY_NAMES[start // SLOTS_A_DAY] for start, _ in meetings(hours)))
-        problem = f"{first} is a {_DAY_NAMES[first.weekday()]}, not a" if first == last else f"{first} to {last} has no"
+        problem = f"{first} to {last} has no"
+        if first == last:
+            verb = "is" if self.exchanged_date(first) == first else "counts as"
+            problem = f"{first} {verb} a {_DAY_NAMES[self.stored_weekday(first)]}, not a"
         raise InvalidDates(
             f"{problem} {weekdays}" + (f"; did you mean {suggestion}?" if suggestion else ""), suggestion
         )
@@ -212,11 +287,11 @@ class TermCalendar:
         Each weekday is shifted separately, because one term's weeks may begin on Sunday and the other's on Monday.
         """
         spans = []
-        for start, end, weeks in times_within_term(self, times).spans:
+        for start, end, weeks in self._exchange_times(times_within_term(self, times)).spans:
             weekday = start // SLOTS_A_DAY
-            shift = (self.date_of(1, weekday) - target.date_of(1, weekday)).days // len(DAYS)
+            shift = (self._usual_date(1, weekday) - target._usual_date(1, weekday)).days // len(DAYS)
             spans.append((start, end, weeks << shift if shift >= 0 else weeks >> -shift))
-        return Times(tuple(spans)).on_days(target.term_days)
+        return target._exchange_times(Times(tuple(spans)).on_days(target.term_days))
 
     def periods(self, first: date, last: date, hours: Hours = ()) -> tuple[Period, ...]:
         """Return `times` in the format of a correction's `at`. Raises InvalidDates."""
@@ -233,24 +308,54 @@ class TermCalendar:
         )
         return next((candidate for candidate in days if (candidate.month, candidate.day) == (day.month, day.day)), None)
 
+    def _usual_date(self, week: int, weekday: int) -> date:
+        """Return the date of a weekday in a numbered week, ignoring exchanges."""
+        start = self.week_one_start
+        return start + timedelta(days=(weekday - start.weekday()) % len(DAYS), weeks=week - 1)
+
+    def _exchange_times(self, times: Times) -> Times:
+        """Move the times of each exchanged date to the other date. Doing so twice restores them."""
+        for dates in self.exchanges:
+            one, other = ((day.weekday(), 1 << self.week_of(day) - 1) for day in dates)
+            spans = []
+            for start, end, weeks in times.spans:
+                for (weekday, week), (new_weekday, new_week) in ((one, other), (other, one)):
+                    if start // SLOTS_A_DAY == weekday and weeks & week:
+                        offset = (new_weekday - weekday) * SLOTS_A_DAY
+                        spans.append((start + offset, end + offset, new_week))
+                        weeks &= ~week
+                spans.append((start, end, weeks))
+            times = Times.of_spans(spans)
+        return times
+
+    def _exchange_days(self, weeks_by_day: Sequence[Weeks]) -> tuple[Weeks, ...]:
+        """Like `_exchange_times`, for whole days."""
+        weeks = list(weeks_by_day)
+        for dates in self.exchanges:
+            places = [(day.weekday(), 1 << self.week_of(day) - 1) for day in dates]
+            if sum(bool(weeks[weekday] & week) for weekday, week in places) == 1:
+                for weekday, week in places:
+                    weeks[weekday] ^= week
+        return tuple(weeks)
+
     def _weeks_by_day(self, first: date, last: date) -> tuple[Weeks, ...]:
         weeks = [0] * len(DAYS)
         for offset in range(min((last - first).days + 1, len(DAYS))):
             day = first + timedelta(offset)
             week_count = (last - day).days // len(DAYS) + 1
             weeks[day.weekday()] = ((1 << week_count) - 1) << (self.week_of(day) - 1)
-        return tuple(weeks)
+        return self._exchange_days(weeks)
 
 
 @lru_cache(maxsize=256)  # a correction asks again for each of its sections
 def _whole_days(calendar: TermCalendar, first: date | None, last: date | None) -> Times:
     weeks_by_day = []
     for weekday in range(len(DAYS)):
-        start = calendar.date_of(1, weekday)
+        start = calendar._usual_date(1, weekday)
         skipped = 0 if first is None else -((start - first).days // len(DAYS))
         count = WEEKS_MAX if last is None else (last - start).days // len(DAYS) + 1
         weeks_by_day.append((1 << min(max(count, 0), WEEKS_MAX)) - 1 & -1 << max(skipped, 0))
-    return ALWAYS.on_days(weeks_by_day)
+    return ALWAYS.on_days(calendar._exchange_days(weeks_by_day))
 
 
 @lru_cache(maxsize=512)  # the bookings of one import have few distinct times
@@ -259,10 +364,12 @@ def occurrences_of(calendar: TermCalendar, spans: tuple[Span, ...]) -> tuple[Occ
     occurrences = []
     for start, end, weeks in spans:
         weekday, slot = divmod(start, SLOTS_A_DAY)
-        first_day = calendar.date_of(1, weekday)
+        first_day = calendar._usual_date(1, weekday)
         minutes = slot * SLOT_MINUTES, (slot + end - start) * SLOT_MINUTES
         for week in each_week(weeks):
             occurrences.append(Occurrence(first_day + timedelta(weeks=week.bit_length() - 1), *minutes))
+    if calendar.exchanges:
+        occurrences = [Occurrence(calendar.exchanged_date(day), start, end) for day, start, end in occurrences]
     return tuple(sorted(occurrences))
 
 
@@ -277,9 +384,9 @@ def parse_date(text: object) -> date:
 
 
 def parse_break(fields: Sequence[str]) -> Break:
-    """Parse the first day, last day and name of a break. Raises InvalidDates."""
-    first, last, name = fields
-    return Break(parse_date(first), parse_date(last), name)
+    """Parse the first day, last day and name of a break, and optionally `classes_meet_on`. Raises InvalidDates."""
+    first, last, name, *classes_meet_on = fields
+    return Break(parse_date(first), parse_date(last), name, *map(parse_date, classes_meet_on))
 
 
 def times_within_term(calendar: TermCalendar | None, times: Times, class_days_only: bool = False) -> Times:

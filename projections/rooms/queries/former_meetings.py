@@ -287,7 +287,7 @@ def slots_lost_to_breaks(
     `earlier_versions` are the booking before each change of its term's dates, oldest first.
     """
     days: list[date] = []
-    for first, last, _ in calendar.breaks:
+    for first, last, *_ in calendar.breaks:
         days += (first + timedelta(offset) for offset in range((last - first).days + 1))
     last_versions: dict[date, tuple[_BookingVersion, TermCalendar]] = {}
     for booking in earlier_versions:
