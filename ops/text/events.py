@@ -140,7 +140,7 @@ def _changed_rules_in_words(event: LogEvent, history: RequestHistory, translate:
 
 
 def breaks_in_words(event: LogEvent, translate: Translations) -> Iterator[str]:
-    for first, last, name in event.body.get("pauses", ()):
+    for first, last, name, *_ in event.body.get("pauses", ()):
         yield translate(
             "placements.break", name=name, when=date_range_in_words(parse_date(first), parse_date(last), translate)
         )

@@ -444,8 +444,8 @@ class CorrectPlacements(NamedTuple):
 class SetTermDates(NamedTuple):
     """Set or change the dates of a term, opening it if necessary. Dates are YYYY-MM-DD; None keeps a date.
 
-    `pauses` holds the first day, last day and name of each break to add, and `drops` the first day of each to remove.
-    A `zone` becomes the cluster's time zone in the same decision.
+    `pauses` holds each break to add, as in `Break.to_plain`, and `drops` the first day of each to remove. To change
+    a break, do both. A `zone` becomes the cluster's time zone in the same decision.
     """
 
     transaction_id: str
@@ -453,7 +453,7 @@ class SetTermDates(NamedTuple):
     actor: str
     first: str | None = None
     last: str | None = None
-    pauses: tuple[tuple[str, str, str], ...] = ()
+    pauses: tuple[tuple[str, ...], ...] = ()
     drops: tuple[str, ...] = ()
     attribution: Attribution | None = None
     zone: str | None = None

@@ -112,7 +112,7 @@ FIELDS: Final[dict[type, dict[str, Content]]] = {
     events.CatalogAdopted: _fields("catalog_id rooms words kept"),
     events.TermOpened: _fields("term catalog_id"),
     events.TermRelisted: _fields("catalog_id listed_id"),
-    events.TermDated: _fields("first last pauses"),
+    events.TermDated: _fields("first last pauses exchanges"),
     events.TermRulesSet: _fields("open_to request_rooms without_approval"),
     events.FacultyRegistered: _fields("faculty"),
     events.ProgramRegistered: _fields("program"),

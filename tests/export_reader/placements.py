@@ -17,7 +17,7 @@ from projections.rooms.domain.meeting_times import (
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.placements import Placement, Placements
 from projections.rooms.domain.requirements import Requirements, parse_dated_span, parse_span
-from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.domain.term_calendar import Break, TermCalendar
 from projections.rooms.events import Amended, Corrected, PlacementMoved
 from projections.rooms.history.booking import differ_only_in_question
 from projections.rooms.queries.allocations import Allocation
@@ -49,7 +49,9 @@ class ExportedPlacements:
         return requirements
 
     def set_dates(self, body: _Body, allocations: Iterable[Allocation]) -> None:
-        breaks = [(term_break["first"], term_break["last"], term_break["name"]) for term_break in body["pauses"]]
+        breaks = [
+            tuple(term_break[name] for name in Break._fields if name in term_break) for term_break in body["pauses"]
+        ]
         calendar = self._calendar = TermCalendar.from_plain(body["first"], body["last"], breaks)
         for allocation in allocations:
             allocation.placements = tuple(

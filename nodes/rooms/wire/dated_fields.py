@@ -161,10 +161,10 @@ DISMISSALS: Final = FieldType(
 )
 
 
-def _read_break(value: Any) -> tuple[str, str, str]:
-    if type(value) is not list or len(value) != 3 or not is_nonempty_text(value[2]):
-        raise ValueError("must be a list of the first day, the last day and a name")
-    return DATE.read(value[0]), DATE.read(value[1]), value[2]
+def _read_break(value: Any) -> tuple[str, ...]:
+    if type(value) is not list or len(value) not in (3, 4) or not is_nonempty_text(value[2]):
+        raise ValueError("must be a list of the first day, the last day, a name and optionally the date of its classes")
+    return DATE.read(value[0]), DATE.read(value[1]), value[2], *map(DATE.read, value[3:])
 
 
 DATES: Final = FieldType(list_reader(DATE.read, "date", 0, BREAKS_MAX))

@@ -238,7 +238,7 @@ class DatesRequest(NamedTuple):
     term: str
     first: str | None = None
     last: str | None = None
-    pauses: tuple[tuple[str, str, str], ...] = ()
+    pauses: tuple[tuple[str, ...], ...] = ()
     drops: tuple[str, ...] = ()
     attribution: Attribution | None = None
     zone: str | None = None

@@ -198,6 +198,11 @@ def _describe_periods(periods: Iterable[Mapping[str, Any]], calendar: TermCalend
     return meetings_in_words(DatedTimes(times, (), calendar), get_translations("en")) or "the whole term"
 
 
+def _describe_break(term_break: Mapping[str, str]) -> str:
+    text = f"break {term_break['first']}..{term_break['last']} {term_break['name']}"
+    return f"{text} (classes meet on {day})" if (day := term_break.get("classes_meet_on")) else text
+
+
 _ITEM_WORDS: Final[Mapping[str, Callable[[Any, TermCalendar | None], str]]] = {
     "changes": _describe_room_change,
     "closures": _describe_closure,
@@ -210,6 +215,6 @@ _ITEM_WORDS: Final[Mapping[str, Callable[[Any, TermCalendar | None], str]]] = {
     "restores": lambda part, calendar: f"restores {_describe_closure_part(part, calendar)}",
     "dismissed": lambda request, _: f"dismissed tx {request['transaction_id']}",
     "earlier_seats": lambda step, _: f"{step[1]} seats before {step[0]}",
-    "pauses": lambda pause, _: f"break {pause['first']}..{pause['last']} {pause['name']}",
+    "pauses": lambda pause, _: _describe_break(pause),
 }
 """For each field that holds a list, the function that describes one item."""

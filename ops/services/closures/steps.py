@@ -120,7 +120,7 @@ def _close_in_scratch_term(state: Fold, step: CorrectionStep) -> None:
     actor = step.command.actor
     scratch_events = [
         *term_opening_events(model, term, actor, uuid4().bytes),
-        event_of(events.TermDated(term.number, *step.calendar.to_plain()), actor, uuid4().bytes),
+        event_of(events.TermDated.of(term.number, step.calendar), actor, uuid4().bytes),
         correction_event(closure, actor, uuid4().bytes),
     ]
     apply_events(state, scratch_events)

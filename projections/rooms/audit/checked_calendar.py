@@ -41,7 +41,16 @@ def times_of_schedule(schedule: tuple[tuple[int, int, int], ...]) -> int:
 class CheckedCalendar:
     """The dates of a term. Without a last day, the term is as long as a term can be."""
 
-    def __init__(self, first: date, last: date | None = None, breaks: Sequence[tuple[date, date]] = ()) -> None:
+    def __init__(
+        self,
+        first: date,
+        last: date | None = None,
+        breaks: Sequence[tuple[date, date]] = (),
+        exchanges: Sequence[tuple[date, date]] = (),
+    ) -> None:
+        self.exchanges = tuple(exchanges)
+        self.partners = dict(exchanges) | {target: holiday for holiday, target in exchanges}
+        """For each exchanged date, the date whose bits it uses."""
         self.week_one = first
         while self.week_one.isoweekday() != (7 if first.isoweekday() == 7 else 1):
             self.week_one -= timedelta(1)
@@ -60,7 +69,11 @@ class CheckedCalendar:
         """Return the whole days from `first` to `last`. An end that is None is open, also beyond the term."""
         start = 0 if first is None else (first - self.week_one).days
         end = 7 * WEEKS if last is None else (last - self.week_one).days + 1
-        return _times_of_day_range(self.week_one.weekday(), max(start, 0), min(end, 7 * WEEKS))
+        times = _times_of_day_range(self.week_one.weekday(), max(start, 0), min(end, 7 * WEEKS))
+        for day in self.partners:
+            day_times = _WHOLE_DAY << self._first_slot_of(day)
+            times = times | day_times if start <= (day - self.week_one).days < end else times & ~day_times
+        return times
 
     def meeting(self, day: date, start: int, end: int) -> int:
         """Return the times of a meeting on a day of the term, given in minutes since midnight."""
@@ -82,6 +95,7 @@ class CheckedCalendar:
         return (day for day in days if self.slots_on_day(times, day))
 
     def _first_slot_of(self, day: date) -> int:
+        day = self.partners.get(day, day)
         return (day - self.week_one).days // 7 * WEEK + day.weekday() * DAY
 
 

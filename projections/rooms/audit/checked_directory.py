@@ -46,6 +46,7 @@ _LEVELS: Final = {
     ("Reinstated", 2): 2,
     ("Released", 3): 2,
     ("Released", 4): 7,
+    ("TermDated", 2): 7,
     ("TermRulesSet", 1): 2,
     ("RolesAssigned", 1): 3,
     ("PersonRemoved", 1): 3,

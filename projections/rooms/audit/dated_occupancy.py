@@ -125,7 +125,12 @@ class DatedOccupancy:
         first = date.fromisoformat(dated.first)
         last = date.fromisoformat(dated.last)
         breaks = [(date.fromisoformat(start), date.fromisoformat(end)) for start, end, _ in dated.pauses]
-        calendar = CheckedCalendar(first, last, breaks[:_BREAKS])
+        exchanges = [(date.fromisoformat(holiday), date.fromisoformat(target)) for holiday, target in dated.exchanges]
+        exchanged_days = {day for dates in exchanges for day in dates if first <= day <= last}
+        if len(exchanged_days) != 2 * len(exchanges) or not all((day, day) in breaks for day, _ in exchanges):
+            self._report_violation("calendar", "an exchange lacks its one-day break, or two dates of its own")
+            return
+        calendar = CheckedCalendar(first, last, breaks[:_BREAKS], exchanges)
         is_valid = first <= last < calendar.end and len(breaks) <= _BREAKS
         if not is_valid or not all(first <= start <= end <= last for start, end in breaks):
             self._report_violation("calendar", f"the dates {first} to {last} and their breaks do not form a calendar")

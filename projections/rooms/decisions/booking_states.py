@@ -8,7 +8,6 @@ from projections.rooms.domain.effects import BookingState, state_class_for
 from projections.rooms.domain.periods import ALWAYS, Times, union
 from projections.rooms.domain.placements import Placements, remaining_after_release
 from projections.rooms.domain.requirements import shown_program
-from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.events import Amended, Corrected, Reinstated, Released, TermDated
 from projections.rooms.state.outcomes import TransactionOutcome
@@ -30,7 +29,7 @@ def changed_bookings(
         booking = booking_from_state(state, key := (record.faculty_id, event.request_id))
         yield key, (booking, booking._replace(released=Times.during(record.at)))
     elif isinstance(record, TermDated):
-        calendar = TermCalendar.from_plain(record.first, record.last, record.pauses)
+        calendar = record.to_calendar()
         for term in (term for term in state.terms.values() if term.number == record.number):
             confirmed_requests = dict((*state.confirmed_outcomes(term), *state.outcomes_without_rooms(term)))
             for key in (*confirmed_requests, *sorted(term.past, key=transaction_sort_key)):

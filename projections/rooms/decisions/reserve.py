@@ -542,7 +542,7 @@ def configured_date_events(settings: DecisionSettings, term: Term, request_id: s
     """Return the event that gives a new term its configured dates, or no event if it has none."""
     if (calendar := settings.calendar_of(term.name)) is None:
         return []
-    return [event_of(events.TermDated(term.number, *calendar.to_plain()), events.SYSTEM_ACTOR, request_id)]
+    return [event_of(events.TermDated.of(term.number, calendar), events.SYSTEM_ACTOR, request_id)]
 
 
 def catalog_adoption_events(state: WriteModel, catalog: Catalog, actor: str, request_id: str | bytes) -> list[Event]:

@@ -17,6 +17,7 @@ from projections.rooms.decisions.results import bad_name_result, invalid_result
 from projections.rooms.decisions.room_users import Collision, collisions, collisions_in_rooms
 from projections.rooms.decisions.scratch_occupancy import section_name
 from projections.rooms.decisions.term_admission import find_similar_known_term, similar_term_reason
+from projections.rooms.directory.format_levels import SEVENTH_LEVEL
 from projections.rooms.domain.meeting_times import format_time_of_day, is_weekly, weeks_in
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import week_numbering_calendar
@@ -38,6 +39,8 @@ from projections.rooms.state.write_model import WriteModel
 _NAMED_MAX: Final = 20
 """Maximum number of bookings that a refusal names."""
 
+_LEVEL_REASON: Final = "moving the classes of a break needs format level 7; run `aulario upgrade finish`"
+
 
 def set_term_dates(state: WriteModel, settings: DecisionSettings, command: SetTermDates) -> Decision:
     """Decide new dates for a term, and open it if necessary. A retry gets the first reply (requirement A10)."""
@@ -50,6 +53,8 @@ def set_term_dates(state: WriteModel, settings: DecisionSettings, command: SetTe
         calendar = changed_calendar(settings.calendar_of(name) if term is None else term.calendar, command)
     except InvalidDates as error:
         return ReadResult(invalid_result(transaction_id, commands.BAD_FIELD, truncate_reason(str(error))))
+    if calendar.exchanges and state.directory.format_level < SEVENTH_LEVEL:
+        return ReadResult(invalid_result(transaction_id, commands.BAD_FIELD, _LEVEL_REASON))
     reply = TermChangeResult(transaction_id, name)
     new_events = list[Event]()
     if term is None:
@@ -58,7 +63,7 @@ def set_term_dates(state: WriteModel, settings: DecisionSettings, command: SetTe
         return ReadResult(reply)
     elif (reason := _refusal_reason(state, term, calendar)) is not None:
         return ReadResult(invalid_result(transaction_id, commands.NOT_FREE, reason))
-    dates_event = event_of(events.TermDated(term.number, *calendar.to_plain()), actor, request_id)
+    dates_event = event_of(events.TermDated.of(term.number, calendar), actor, request_id)
     return Accepted([*new_events, dates_event], reply)
 
 

@@ -40,7 +40,8 @@ Also allows spread requests, and more rooms than were granted for a booking with
 SEVENTH_LEVEL: Final = 7
 """Allows import answers under a list's name, with its choice of week numbers, and `Corrected` version 5.
 
-Also allows corrections that cancel meetings of a denied request, and requests that inherit those cancellations.
+Also allows corrections that cancel meetings of a denied request, and requests that inherit those cancellations,
+and breaks whose classes meet on another date.
 """
 
 LOWEST_WRITTEN_LEVEL: Final = SIXTH_LEVEL

@@ -10,6 +10,7 @@ from projections.rooms.domain.meeting_times import (
     SLOT_MINUTES,
     SLOTS_A_DAY,
     Hours,
+    Span,
     is_weekly,
     spans_of,
     week_mask,
@@ -67,6 +68,13 @@ class RoomPlacement(NamedTuple):
     when: DatedTimes
 
 
+def whole_day_span(day: date, calendar: TermCalendar | None) -> Span:
+    """Return the stored times of a date of the term. Without a calendar, those of its weekday in every week."""
+    midnight = (day.weekday() if calendar is None else calendar.stored_weekday(day)) * SLOTS_A_DAY
+    weeks = ALL_WEEKS if calendar is None else week_mask([calendar.stored_week(day)])
+    return midnight, midnight + SLOTS_A_DAY, weeks
+
+
 @lru_cache(maxsize=16_384)  # a term has few distinct meeting times
 def times_on(times: Times, hours: Hours, calendar: TermCalendar | None, day: date) -> tuple[tuple[int, int], ...]:
     """Return the start and end of each meeting of `hours` that `times` contains on a date, in minutes.
@@ -75,8 +83,8 @@ def times_on(times: Times, hours: Hours, calendar: TermCalendar | None, day: dat
     """
     if calendar is not None and day not in calendar:
         return ()
-    midnight = day.weekday() * SLOTS_A_DAY
-    weeks = ALL_WEEKS if calendar is None else week_mask([calendar.week_of(day)])
-    on_day = times_within_term(calendar, times, is_weekly(hours)) & Times(((midnight, midnight + SLOTS_A_DAY, weeks),))
+    whole_day = whole_day_span(day, calendar)
+    midnight = whole_day[0]
+    on_day = times_within_term(calendar, times, is_weekly(hours)) & Times((whole_day,))
     spans = (span for meeting in spans_of(hours or WHOLE_DAYS) for span in (on_day & Times((meeting,))).spans)
     return tuple(((start - midnight) * SLOT_MINUTES, (end - midnight) * SLOT_MINUTES) for start, end, _ in spans)

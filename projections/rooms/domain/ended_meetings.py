@@ -70,7 +70,7 @@ def meetings_ending_in(requirements: Requirements, period: Times) -> Times:
 
 @lru_cache(maxsize=256)  # the bookings of one change share their moment
 def _times_before(moment: Moment, calendar: TermCalendar) -> Times:
-    midnight = moment.day.weekday() * SLOTS_A_DAY
+    midnight = calendar.stored_weekday(moment.day) * SLOTS_A_DAY
     slot = midnight + moment.minute // SLOT_MINUTES
     rest_of_day = Times(((slot, midnight + SLOTS_A_DAY, ALL_WEEKS),)) & calendar.days(moment.day, moment.day)
     return calendar.days(None, moment.day) - rest_of_day

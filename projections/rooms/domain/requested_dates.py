@@ -164,8 +164,8 @@ def series_days(requirements: Requirements, calendar: TermCalendar | None) -> Ti
 def all_day_times(days: Iterable[date], calendar: TermCalendar) -> Times:
     weeks_by_day = [0] * len(DAYS)
     for day in days:
-        if 1 <= (week := calendar.week_of(day)) <= WEEKS_MAX:
-            weeks_by_day[day.weekday()] |= week_mask([week])
+        if 1 <= (week := calendar.stored_week(day)) <= WEEKS_MAX:
+            weeks_by_day[calendar.stored_weekday(day)] |= week_mask([week])
     return ALWAYS.on_days(weeks_by_day)
 
 
@@ -200,8 +200,8 @@ def listed_dates(calendar: TermCalendar, spans: Iterable[Span], is_series: bool)
 
 def span_on_date(day: date, start: int, end: int, calendar: TermCalendar) -> Span:
     """Return the meeting on one date, from `start` to `end` in minutes since midnight."""
-    midnight = day.weekday() * SLOTS_A_DAY
-    return midnight + start // SLOT_MINUTES, midnight + end // SLOT_MINUTES, week_mask([calendar.week_of(day)])
+    midnight = calendar.stored_weekday(day) * SLOTS_A_DAY
+    return midnight + start // SLOT_MINUTES, midnight + end // SLOT_MINUTES, week_mask([calendar.stored_week(day)])
 
 
 def weekly_summary(spans: Sequence[Span]) -> tuple[Hours, Weeks]:

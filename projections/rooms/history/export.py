@@ -15,7 +15,7 @@ from projections.rooms.domain.meeting_times import hour_texts, week_texts
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.room_differences import RoomDifference, compare_catalogs
-from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.domain.term_calendar import Break, TermCalendar
 from projections.rooms.domain.term_rules import TermRules
 from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.event_encoding import STORED_FORMS, attribution_of, has_suffix, moment_of, stamp_of
@@ -145,9 +145,9 @@ class EventExporter:
                     **optional_fields,
                 }
             case events.TermDated():
-                breaks = [{"first": first, "last": last, "name": name} for first, last, name in record.pauses]
                 term = self._name_and_catalog_by_term[record.number][0]
-                self.calendars[term] = TermCalendar.from_plain(record.first, record.last, record.pauses)
+                self.calendars[term] = calendar = record.to_calendar()
+                breaks = [dict(zip(Break._fields, each.to_plain(), strict=False)) for each in calendar.breaks]
                 return {"term": term, "first": record.first, "last": record.last, "pauses": breaks}
             case events.TermRulesSet():
                 term = self._name_and_catalog_by_term[record.number][0]

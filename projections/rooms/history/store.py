@@ -21,7 +21,6 @@ from projections.rooms.domain.catalog import LAB, Catalog, CatalogRows
 from projections.rooms.domain.periods import ALWAYS, NEVER
 from projections.rooms.domain.placements import Placements
 from projections.rooms.domain.requirements import ANY, NO_SUCH_ROOM, Requirements
-from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.term_rules import Rejection, TermRules
 from projections.rooms.domain.transaction_ids import request_id_key, transaction_id_of
 from projections.rooms.event_encoding import attribution_of, has_suffix, moment_of, stamp_of
@@ -127,8 +126,9 @@ class RequestHistory(HistoryLookups):
                 return self._add_event_summary(entry, {"term": term.name})
             case events.TermDated():
                 term = self.terms[self._term_names[record.number]]
-                term.set_calendar(self.seq, TermCalendar.from_plain(record.first, record.last, record.pauses))
-                dates = {"first": record.first, "last": record.last, "pauses": record.pauses}
+                calendar = record.to_calendar()
+                term.set_calendar(self.seq, calendar)
+                dates = dict(zip(("first", "last", "pauses"), calendar.to_plain(), strict=True))
                 return self._add_event_summary(entry, {"term": term.name, **dates})
             case events.TermRulesSet():
                 name = self._term_names[record.number]

@@ -6,7 +6,8 @@ from datetime import date
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.catalog import Catalog, Room, positions_in
-from projections.rooms.domain.meeting_times import ALL_WEEKS, SLOT_MINUTES, SLOTS_A_DAY, week_mask
+from projections.rooms.domain.dated_times import whole_day_span
+from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY
 from projections.rooms.domain.name_matching import name_sort_key
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.term_calendar import TermCalendar, times_within_term
@@ -151,8 +152,7 @@ class Availability:
         )
 
     def _room_masks_by_hour(self, rooms_by_times: Mapping[Times, int], day: date) -> list[int]:
-        week = ALL_WEEKS if self.calendar is None else week_mask([self.calendar.week_of(day)])
-        midnight = day.weekday() * SLOTS_A_DAY
+        midnight, _, week = whole_day_span(day, self.calendar)
         rooms_by_hour = [0] * 24
         for times, rooms in rooms_by_times.items():
             for start, end, weeks in times.spans:

@@ -3,7 +3,8 @@
 from collections.abc import Iterable, Iterator
 from datetime import date, datetime, time, timedelta
 
-from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, Hours, restrict_to_weeks, week_mask
+from projections.rooms.domain.dated_times import whole_day_span
+from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, Hours, restrict_to_weeks
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.store import RequestHistory
@@ -50,9 +51,7 @@ def hours_between(start: datetime, end: datetime, calendar: TermCalendar | None)
         first = max((start - midnight) // _SLOT, 0)
         last = min(-((midnight - end) // _SLOT), SLOTS_A_DAY)
         day = midnight.date()
-        offset = midnight.weekday() * SLOTS_A_DAY
         if calendar is None or day in calendar:
-            yield restrict_to_weeks(
-                (offset + first, offset + last), week_mask([calendar.week_of(day)]) if calendar else 0
-            )
+            offset, _, week = whole_day_span(day, calendar)
+            yield restrict_to_weeks((offset + first, offset + last), week if calendar else 0)
         midnight += timedelta(days=1)

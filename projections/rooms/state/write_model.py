@@ -408,10 +408,10 @@ class WriteModel:
         self._store_admin_outcome(event, TermCommandOutcome(seq, number, listed_id))
 
     def _on_term_dated(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
-        number, first, last, pauses = body
-        term = self._terms_by_number[number]
+        record = events.TermDated(*body)
+        term = self._terms_by_number[record.number]
         allocations = [RoomSet(mask, 0, 0, 0, hours) for mask, hours in self.hourly_rooms(term)]
-        term.set_calendar(TermCalendar.from_plain(first, last, pauses), allocations)
+        term.set_calendar(record.to_calendar(), allocations)
         self.link_overlapping_terms(term)
         if self.directory.format_level >= POSITIONS_LEVEL:
             term.last_changes.dates_seq = seq
