@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 
 from ops.services.bookings.placement_fields import non_empty_fields
 from ops.services.export_rows import meeting_export_row
+from ops.text.breaks import exchange_in_words
 from ops.text.dates import date_limits_in_words, date_range_in_words
 from ops.text.placements import append_date_limits, closures_in_words
 from ops.text.translations import Translations
@@ -130,11 +131,15 @@ def date_footnotes(
 
 
 def term_break_notes(calendar: TermCalendar | None, translate: Translations) -> list[str]:
-    """Name the breaks, during which single bookings may take the place of weekly meetings."""
+    """Name the breaks, during which single bookings may take the place of weekly meetings, and the exchanges."""
     if calendar is None or not calendar.breaks:
         return []
     breaks = (f"{date_range_in_words(first, last, translate)} ({name})" for first, last, name, _ in calendar.breaks)
-    return [translate("placements.breaks", breaks="; ".join(breaks))]
+    notes = [translate("placements.breaks", breaks="; ".join(breaks))]
+    for holiday, class_day in calendar.exchanges:
+        if calendar.break_made_up_on(class_day):
+            notes.append(exchange_in_words(holiday, class_day, translate))
+    return notes
 
 
 def closure_notes(

@@ -6,7 +6,8 @@ from typing import Final, NamedTuple, TypeAlias
 
 from es.replication import events as kernel
 from ops.text.actors import actor_in_words
-from ops.text.dates import date_in_words, date_range_in_words, meetings_in_words
+from ops.text.breaks import break_dates_in_words
+from ops.text.dates import date_in_words, meetings_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.placements import closure_updates_in_words
 from ops.text.reasons import REVOKED, SIGNED_OUT, translated_reason
@@ -17,7 +18,7 @@ from ops.text.timeline import step_in_words
 from ops.text.translations import Translations
 from projections.rooms import events
 from projections.rooms.directory import events as directory
-from projections.rooms.domain.term_calendar import parse_date
+from projections.rooms.domain.term_calendar import parse_break, parse_date
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.event_filter import EventFilter
@@ -140,10 +141,8 @@ def _changed_rules_in_words(event: LogEvent, history: RequestHistory, translate:
 
 
 def breaks_in_words(event: LogEvent, translate: Translations) -> Iterator[str]:
-    for first, last, name, *_ in event.body.get("pauses", ()):
-        yield translate(
-            "placements.break", name=name, when=date_range_in_words(parse_date(first), parse_date(last), translate)
-        )
+    for term_break in map(parse_break, event.body.get("pauses", ())):
+        yield translate("placements.break", name=term_break.name, when=break_dates_in_words(term_break, translate))
 
 
 def steps_in_words(steps: Iterable[BookingStep], translate: Translations) -> Iterator[str]:

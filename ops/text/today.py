@@ -2,6 +2,7 @@
 
 from datetime import date
 
+from ops.text.breaks import day_note_sentence
 from ops.text.dates import date_in_words, date_with_year_in_words, dates_in_words, meetings_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.reasons import translated_reason
@@ -26,8 +27,7 @@ def term_position_in_words(overview: Overview, translate: Translations) -> str:
     if today > calendar.last:
         return translate("today.term.after", term=term, date=_date_relative_to_today(today, calendar.last, translate))
     week = translate("today.term.week", term=term, week=calendar.week_of(today), weeks=calendar.week_count)
-    pause = calendar.break_on(today)
-    return week if pause is None else f"{week} {translate('today.term.break', name=pause.name)}"
+    return f"{week} {day_note_sentence(calendar, today, translate)}".rstrip()
 
 
 def _date_relative_to_today(today: date, day: date, translate: Translations) -> str:

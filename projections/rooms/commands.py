@@ -444,8 +444,9 @@ class CorrectPlacements(NamedTuple):
 class SetTermDates(NamedTuple):
     """Set or change the dates of a term, opening it if necessary. Dates are YYYY-MM-DD; None keeps a date.
 
-    `pauses` holds each break to add, as in `Break.to_plain`, and `drops` the first day of each to remove. To change
-    a break, do both. A `zone` becomes the cluster's time zone in the same decision.
+    `pauses` holds each break to add, as in `Break.to_plain`, and `drops` the first day of each to remove. Adding an
+    existing break again can only give its classes a date; for another change, do both. A `zone` becomes the cluster's
+    time zone in the same decision.
     """
 
     transaction_id: str

@@ -84,3 +84,37 @@ def test_first_dates_are_previewed_only_with_bookings(site, registrar):
     booked = registrar.open(["Ash"])
     registrar.book(booked, "Algebra")
     assert "the term has 16 meetings of one class" in enter_dates(site, booked, *FALL).text("#date-effects")
+
+
+def test_classes_of_a_break_are_moved_kept_and_moved_back(site, term):
+    def class_day():
+        return site.rows("term", "dates", term)[0]["pauses"][-1].get("classes_meet_on")
+
+    page = site.browse(f"/periodos/fechas?periodo={term}", language="en")
+    page.fill("#pausa", "Monday schedule")
+    page.fill("#inicio", "2026-12-08")
+    page.click("Add break")
+    assert "under “Its classes meet on”" in page.text("[role=alert]")
+    page.fill("#pausa", "Holiday")
+    page.fill("#inicio", "2026-12-07")
+    page.fill("#clases", "2026-12-08")
+    page.click("Add break")
+    assert page.texts("#date-effects li") == [
+        "Monday, December 7: one meeting",
+        "Tuesday, December 8: one meeting",
+        "Tuesday, December 8: one meeting",
+    ]
+    assert "Biology: no longer meets December 8" in page.text("#effects")
+    page.submit()
+
+    page.click("Save dates")
+    page.click(page.find("#breaks a"))
+    page.click("Save the break")
+    assert class_day() == "2026-12-08"
+
+    page.click(page.find("#breaks a"))
+    page.fill("#traslado", "")
+    page.click("Save the break")
+    assert "no longer meet on Tuesday, December 8" in page.text("main")
+    page.submit()
+    assert class_day() is None

@@ -1,10 +1,12 @@
-"""Count the meetings and classes that a term would lose and gain with new dates."""
+"""Find the meetings and classes that a term would lose and gain with new dates."""
 
-from collections.abc import Hashable, Iterable
+from collections import Counter
+from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass, field
+from datetime import date
 from typing import NamedTuple
 
-from projections.rooms.domain.effects import BookingEffect, BookingState
+from projections.rooms.domain.effects import BookingEffect, BookingState, effect_between, sort_effects
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
 from projections.rooms.history.booking import Booking
@@ -19,12 +21,14 @@ class MeetingCount:
     meetings: int = 0
     ended: int = 0
     classes: set[Hashable] = field(default_factory=set)
+    by_day: Counter[date] = field(default_factory=Counter)
 
     def add(self, booking: Booking, meetings: set[Occurrence], now: Moment) -> None:
         if meetings:
             self.meetings += len(meetings)
             self.ended += sum(Moment(meeting.day, meeting.end) <= now for meeting in meetings)
             self.classes.add(_class_of(booking))
+            self.by_day.update(meeting.day for meeting in meetings)
 
 
 class DatePreview(NamedTuple):
@@ -33,6 +37,7 @@ class DatePreview(NamedTuple):
     lost: MeetingCount
     gained: MeetingCount
     has_accounts: bool
+    effects: Sequence[BookingEffect]
 
     @property
     def changes_coming_meetings(self) -> bool:
@@ -51,15 +56,21 @@ def preview_dates(history: RequestHistory, term: str, calendar: TermCalendar, no
     lost = MeetingCount()
     gained = MeetingCount()
     has_accounts = False
+    effects = []
     for booking in (*history.bookings(term, [CONFIRMED]), *history.past_bookings(term)):
         state = booking.to_state()
         old_meetings = _meetings_of(state)
-        new_meetings = _meetings_of(state._replace(calendar=calendar))
+        new_state = state._replace(calendar=calendar)
+        new_meetings = _meetings_of(new_state)
         lost.add(booking, old_meetings - new_meetings, now)
         gained.add(booking, new_meetings - old_meetings, now)
         if old_meetings != new_meetings:
             has_accounts |= bool(booking.owner or booking.requirements.instructors)
-    return DatePreview(lost, gained, has_accounts)
+        # An exchange can leave a class its hours, but in the room of another weekday.
+        may_change = old_meetings != new_meetings or (state.calendar and state.calendar.exchanges != calendar.exchanges)
+        if may_change and not (effect := effect_between(state, new_state)).is_empty:
+            effects.append(effect)
+    return DatePreview(lost, gained, has_accounts, sort_effects(effects))
 
 
 def count_classes(effects: Iterable[BookingEffect]) -> int:

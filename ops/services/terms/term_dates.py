@@ -18,8 +18,14 @@ def find_term_calendar(
 def calendar_json_fields(calendar: TermCalendar | None) -> dict[str, Any]:
     """Return the JSON fields of a term's dates, named as in `log export`."""
     first, last, breaks = (None, None, ()) if calendar is None else calendar.to_plain()
-    pauses = [dict(zip(("first", "last", "name"), term_break, strict=True)) for term_break in breaks]
+    pauses = [dict(zip(Break._fields, term_break, strict=False)) for term_break in breaks]
     return {"first": first, "last": last, "pauses": pauses}
+
+
+def describe_term_break(term_break: Break) -> str:
+    """Like `format_term_break`, but with the date on which the break's classes meet."""
+    text = format_term_break(term_break)
+    return f"{text} (its classes meet on {term_break.classes_meet_on})" if term_break.classes_meet_on else text
 
 
 def format_term_break(term_break: Break) -> str:

@@ -6,6 +6,7 @@ from typing import Any, Final
 from ops.services.calendars.class_chains import is_short_booking
 from ops.text.actors import person_in_words, role_in_words
 from ops.text.amendments import summarize_meetings
+from ops.text.breaks import describe_exchange_changes
 from ops.text.class_links import class_link_in_words
 from ops.text.dates import booked_times_in_words, date_range_in_words, meeting_in_words, timestamp_in_words
 from ops.text.effects import effect_sentences, meeting_changes_in_words
@@ -164,13 +165,16 @@ def loses_room(notice: Notice, now: Moment) -> bool:
 
 
 def describe_term_dates(change: BookingStep, translate: Translations) -> Iterator[str]:
-    """Yield a phrase for each break that was added or removed, and for a new first or last day."""
+    """Yield a phrase for each break or exchange that was added or removed, and for a new first or last day."""
     old, new, term = change.before.calendar, change.after.calendar, change.after.term.name
     if old is None or new is None:
         return
-    for key, breaks, others in (("break", new.breaks, old.breaks), ("no_break", old.breaks, new.breaks)):
-        for first, last, name, _ in sorted(set(breaks) - set(others)):
+    old_breaks = {(each.first, each.last, each.name) for each in old.breaks}
+    new_breaks = {(each.first, each.last, each.name) for each in new.breaks}
+    for key, breaks in (("break", new_breaks - old_breaks), ("no_break", old_breaks - new_breaks)):
+        for first, last, name in sorted(breaks):
             yield translate(f"mail.dates.{key}", name=name, days=date_range_in_words(first, last, translate))
+    yield from describe_exchange_changes(old, new, translate)
     if (old.first, old.last) != (new.first, new.last):
         yield translate("mail.dates.term", term=term, days=date_range_in_words(new.first, new.last, translate))
 

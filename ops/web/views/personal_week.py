@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from ops.config.time_zone import today
 from ops.services.calendars.schedule_readers import schedule_reader
+from ops.text.breaks import day_note_in_words
 from ops.text.dates import dates_in_words
 from ops.text.meeting_notes import change_in_words
 from ops.text.places import place_in_words
@@ -78,13 +79,15 @@ class PersonalWeek:
         """Return the week's meetings in order, with those that were cancelled or moved to another time."""
         return [entry for day in self.days for entry in self._entries_on(day)]
 
-    def break_names(self) -> dict[date, str]:
-        names = {}
-        for calendar in filter(None, {booking.calendar for booking in self.bookings}):
-            for day in self.days:
-                if term_break := calendar.break_on(day):
-                    names[day] = term_break.name
-        return names
+    def day_notes(self) -> dict[date, str]:
+        """Return the notes on the breaks and exchanged days of the person's terms, which may overlap."""
+        calendars = dict.fromkeys(booking.calendar for booking in self.bookings)
+        notes_by_day = {}
+        for day in self.days:
+            notes = dict.fromkeys(day_note_in_words(calendar, day, self._translate) for calendar in calendars)
+            if text := "; ".join(filter(None, notes)):
+                notes_by_day[day] = text
+        return notes_by_day
 
     def missing_rooms(self) -> list[tuple[PersonalBooking, str]]:
         """Return the bookings that lack a room for a coming meeting, each with the dates."""

@@ -4,17 +4,19 @@ from collections.abc import Mapping, Sequence
 from datetime import date, timedelta
 from typing import NamedTuple
 
+from ops.text.breaks import day_note_in_words
 from ops.text.translations import Translations
 from ops.web.views.links import day_url
 from projections.rooms.domain.term_calendar import TermCalendar
 
 
 class SmallCalendar(NamedTuple):
-    """`urls` has those of the `days` that have a schedule."""
+    """`urls` has those of the `days` that have a schedule, and `notes` those of an exchange."""
 
     months: str
     days: Sequence[date]
     urls: Mapping[date, str]
+    notes: Mapping[date, str]
 
 
 def build_small_calendar(
@@ -33,7 +35,9 @@ def build_small_calendar(
             urls[each] = day_url(term, each)
         elif any(each in other for other in others):
             urls[each] = day_url("", each)
-    return SmallCalendar(_months_in_words(min(urls), max(urls), translate), days, urls)
+    exchanged_days = (each for each in days if calendar is not None and calendar.exchanged_date(each) != each)
+    notes = {each: day_note_in_words(calendar, each, translate) for each in exchanged_days}
+    return SmallCalendar(_months_in_words(min(urls), max(urls), translate), days, urls, notes)
 
 
 def _months_in_words(first: date, last: date, translate: Translations) -> str:

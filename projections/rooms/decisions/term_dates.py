@@ -18,11 +18,13 @@ from projections.rooms.decisions.room_users import Collision, collisions, collis
 from projections.rooms.decisions.scratch_occupancy import section_name
 from projections.rooms.decisions.term_admission import find_similar_known_term, similar_term_reason
 from projections.rooms.directory.format_levels import SEVENTH_LEVEL
+from projections.rooms.domain.break_names import check_break_name
 from projections.rooms.domain.meeting_times import format_time_of_day, is_weekly, weeks_in
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import week_numbering_calendar
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import (
+    Break,
     InvalidCalendar,
     InvalidDates,
     TermCalendar,
@@ -116,7 +118,24 @@ def changed_calendar(before: TermCalendar | None, command: SetTermDates) -> Term
     for day in sorted(set(map(parse_date, command.drops))):
         if breaks.pop(day, None) is None:
             raise InvalidCalendar("no_break", day=day)
-    return TermCalendar(first, last, (*breaks.values(), *map(parse_break, command.pauses)))
+    added_breaks = []
+    for term_break in map(parse_break, command.pauses):
+        if _is_same_break(breaks.get(term_break.first), term_break):
+            # Repeating a break must not undo its exchange.
+            if term_break.classes_meet_on is None:
+                continue
+            del breaks[term_break.first]
+        # An exchange must remain removable, whatever the name says.
+        is_known = before is not None and any(_is_same_break(old, term_break) for old in before.breaks)
+        if term_break.classes_meet_on is not None or not is_known:
+            check_break_name(term_break)
+        added_breaks.append(term_break)
+    return TermCalendar(first, last, (*breaks.values(), *added_breaks))
+
+
+def _is_same_break(old: Break | None, new: Break) -> bool:
+    """Return whether two breaks have the same days and name. Their classes may meet on different dates."""
+    return old is not None and (old.first, old.last, old.name) == (new.first, new.last, new.name)
 
 
 def _refusal_reason(state: WriteModel, term: Term, calendar: TermCalendar) -> str | None:

@@ -10,7 +10,7 @@ from typing import NamedTuple
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.headcount import times_without_room, unseated_people, uses_headcount
-from projections.rooms.domain.meeting_times import weeks_in
+from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, weeks_in
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
 from projections.rooms.domain.placements import Placements, unchanged_meetings
 from projections.rooms.domain.requested_dates import seats_during
@@ -184,7 +184,33 @@ def _common_meetings(old_booking: BookingState, new_booking: BookingState) -> tu
         & old_booking.meetings
         & new_booking.meetings
     )
-    return common_times, common_times
+    if old_calendar is None or calendar is None or old_calendar.exchanges == calendar.exchanges:
+        return common_times, common_times
+
+    # The same stored times now have another date. However, a class that meets on both weekdays, at the same hours and
+    # in the same rooms, keeps its meeting on the date that gets the other's classes.
+    days = sorted({day for dates in (*old_calendar.exchanges, *calendar.exchanges) for day in dates})
+    old_meetings = _meetings_on_days(old_booking, old_calendar, days)
+    new_meetings = _meetings_on_days(new_booking, calendar, days)
+    common_times -= union((*old_meetings.values(), *new_meetings.values()))
+    kept = [meeting for meeting in old_meetings if meeting in new_meetings]
+    old_common = common_times | union(old_meetings[meeting] for meeting in kept)
+    return old_common, common_times | union(new_meetings[meeting] for meeting in kept)
+
+
+def _meetings_on_days(
+    booking: BookingState, calendar: TermCalendar, days: Sequence[date]
+) -> dict[tuple[Occurrence, tuple[str, ...]], Times]:
+    """Return the stored times of a booking's meetings on some dates, by their date, hours and rooms."""
+    on_days = booking.meetings & union(calendar.days(day, day) for day in days)
+    meetings = {}
+    for occurrence in booking.dated_times(on_days).occurrences():
+        midnight = calendar.stored_weekday(occurrence.day) * SLOTS_A_DAY
+        hours = midnight + occurrence.start // SLOT_MINUTES, midnight + occurrence.end // SLOT_MINUTES
+        times = Times.of(hours) & calendar.days(occurrence.day, occurrence.day)
+        rooms = tuple(sorted(room.id for room in booking.rooms_during(times)))
+        meetings[occurrence, rooms] = times
+    return meetings
 
 
 def _meetings_by_room(booking: BookingState, times: Times) -> list[Meetings]:

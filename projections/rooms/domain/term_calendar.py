@@ -44,6 +44,10 @@ _CALENDAR_PROBLEMS: Final = {
     "weeks": "a term can have at most {most} weeks, not {number}",
     "breaks": "a term can have at most {most} breaks, not {number}",
     "break_name": "the name of the break on {day} {fault}",
+    "break_hours": "the name of the break on {day} has hours, but a break cancels whole days; close rooms for those "
+    "hours with `aulario room close --on DATE --during HOURS`, or remove the hours",
+    "break_schedule": "the break on {day} names another day's classes, but would only cancel its own; add the holiday "
+    "and run `aulario term dates TERM --exchange HOLIDAY DATE`, or rename the break",
     "break_reversed": "the break {name} ends on {last}, before it begins on {first}",
     "break_outside": "the break {name} ({day}) is not within the term, {first} to {last}",
     "break_twice": "two breaks begin on {day}: {name} and {other}",
@@ -240,6 +244,11 @@ class TermCalendar:
         """Return the break whose classes meet on a date, unless another break has cancelled them."""
         made_up = next((term_break for term_break in self.breaks if term_break.classes_meet_on == day), None)
         return None if made_up is None or self.break_on(day) else made_up
+
+    def break_moved_from(self, day: date) -> Break | None:
+        """Return the break on a date if its classes do meet on another date."""
+        made_up = self.break_made_up_on(self.exchanged_date(day))
+        return made_up if made_up is not None and made_up.first == day else None
 
     def times(self, first: date, last: date, hours: Hours = ()) -> Times:
         """Return the times from `first` to `last` inclusive, optionally only at some weekly hours.

@@ -245,9 +245,10 @@ def _steps_of_new_dates(history: RequestHistory, seq: int) -> Iterator[BookingSt
         if step.after.state not in (CONFIRMED, DENIED):
             continue
         if (hours := step.after.hours) not in differs_by_hours:
-            old_meetings = step.before.dated_times(Times.of(hours)).occurrences()
-            new_meetings = step.after.dated_times(Times.of(hours)).occurrences()
-            differs_by_hours[hours] = old_meetings != new_meetings
+            old = step.before.dated_times(Times.of(hours))
+            new = step.after.dated_times(Times.of(hours))
+            # After an exchange, a class may meet at the same times, but in the room of another weekday.
+            differs_by_hours[hours] = old.occurrences() != new.occurrences() or old.times != new.times
         if differs_by_hours[hours]:
             yield step
 

@@ -1,6 +1,6 @@
 """`aulario room week`: show the weekly timetable of a room, building or program."""
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from datetime import date, datetime, timedelta
 from functools import update_wrapper
 from operator import itemgetter
@@ -43,6 +43,7 @@ from ops.services.timetable import (
     timetable_row,
     unplaced_meeting_notes,
 )
+from ops.text.breaks import day_note_sentence
 from ops.text.formatting import printable_text
 from ops.text.output_formats import CSV, JSON, TABLE, XLSX
 from ops.text.placements import room_use_in_words
@@ -134,7 +135,10 @@ def week(
         filters_by_term = _resolve_filters_by_term(history, _terms_of_day(history, cluster, term, day), filters)
         print_note_if_renamed(history, room, next(iter(filters_by_term)))
         rows = _day_meeting_rows(history, filters_by_term, day, output)
-        notes = _day_closure_notes(history, filters_by_term, filters, day)
+        notes = [
+            *_day_notes(history, filters_by_term, day),
+            *_day_closure_notes(history, filters_by_term, filters, day),
+        ]
         _print_week(rows, notes, output, ("date", "term", *COLUMNS))
         return
     term_name = default_term(cluster, history) if term is None else term
@@ -287,6 +291,13 @@ def _day_meeting_rows(
                 row = dated_meeting_row(history, term, meeting, rooms.get(meeting.room or ""))
                 rows.append(with_readable_details(row, history, section.request, output))
     return sorted(rows, key=itemgetter("start", "end"))
+
+
+def _day_notes(history: RequestHistory, terms: Iterable[str], day: date) -> list[str]:
+    """Say whether a date is a break, or has the classes of another date."""
+    calendars = (history.terms[term].calendar_at(history.seq) for term in terms)
+    notes = (day_note_sentence(calendar, day, get_translations("en")) for calendar in calendars)
+    return list(dict.fromkeys(filter(None, notes)))
 
 
 def _day_closure_notes(

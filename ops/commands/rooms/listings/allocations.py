@@ -15,7 +15,7 @@ from ops.commands.terminal.output import output_option
 from ops.config.cluster_options import ClusterOptions
 from ops.log.log_point import LogPoint
 from ops.services.listings import AllocationFilter, viewed_day
-from ops.services.terms.term_dates import calendar_json_fields, find_term_calendar, format_term_break
+from ops.services.terms.term_dates import calendar_json_fields, describe_term_break, find_term_calendar
 from ops.text.output_formats import CSV, JSON, TABLE, XLSX
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.queries.allocations import AllocationHistory, TermSummary
@@ -132,7 +132,7 @@ def _date_fields(calendar: TermCalendar | None, output: str) -> dict[str, Any]:
     if output == TABLE:
         fields["pauses"] = len(calendar.breaks)
     elif output != JSON:
-        fields["pauses"] = "; ".join(map(format_term_break, calendar.breaks))
+        fields["pauses"] = "; ".join(map(describe_term_break, calendar.breaks))
     return fields
 
 

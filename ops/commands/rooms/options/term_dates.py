@@ -1,6 +1,8 @@
 """Parse dates and breaks on the command line, and look up the term dates that a command needs."""
 
+import re
 from datetime import date
+from typing import Final
 
 import click
 
@@ -12,6 +14,9 @@ from ops.services.listings import require_term
 from ops.services.terms.term_dates import find_term_calendar
 from projections.rooms.domain.term_calendar import Break, InvalidDates, TermCalendar, parse_date
 from projections.rooms.history.store import RequestHistory
+
+_SECOND_DATE: Final = re.compile(r"\.\.|\W*(?:(?:to|through|until|al?|hasta) )?\d{4}-\d\d-\d\d", re.IGNORECASE)
+"""The rest of a range that was not written as DATE..DATE, which would become the name of a break of one day."""
 
 
 def parse_date_option(text: str) -> date:
@@ -27,7 +32,7 @@ def parse_break_option(text: str) -> Break:
     days, _, name = normalize_nfc(text).strip().partition(" ")
     first, is_range, last = days.partition("..")
     term_break = Break(parse_date_option(first), parse_date_option(last if is_range else first), name.strip())
-    if not term_break.name or term_break.name.startswith(".."):
+    if not term_break.name or _SECOND_DATE.match(term_break.name):
         raise click.BadParameter(f'{text!r} must be "DATE NAME" or "DATE..DATE NAME", such as "2026-09-07 Labor Day"')
     return term_break
 

@@ -1,6 +1,6 @@
 """`aulario term dates`: show or set the first day, last day and breaks of a term."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import date
 from typing import Final, NoReturn
 
@@ -35,18 +35,23 @@ from ops.commands.terminal.wrapping import terminal_width
 from ops.config.cluster_options import ClusterOptions
 from ops.config.command_lines import pasteable_command, pasteable_option
 from ops.config.time_zone import today
-from ops.errors import REFUSED, OperationError
+from ops.errors import REFUSED, USAGE, OperationError
 from ops.services.bookings.correction_effects import applied_effects
 from ops.services.logged_settings import current_configuration
 from ops.services.plans import Actor
-from ops.services.terms.date_changes import DateChange, dates_command, plan_dates
-from ops.services.terms.term_dates import calendar_json_fields, find_term_calendar, format_term_break
+from ops.services.terms.date_changes import DateChange, dates_command, plan_dates, with_exchange
+from ops.services.terms.term_dates import (
+    calendar_json_fields,
+    describe_term_break,
+    find_term_calendar,
+    format_term_break,
+)
 from ops.text.formatting import format_count, printable_text
 from ops.text.output_formats import JSON, TABLE
 from projections.rooms.commands import SetTermDates
 from projections.rooms.decisions.term_dates import changed_calendar
 from projections.rooms.domain.effects import BookingEffect
-from projections.rooms.domain.term_calendar import Break, TermCalendar
+from projections.rooms.domain.term_calendar import Break, InvalidDates, TermCalendar
 from projections.rooms.history.store import RequestHistory
 
 SHOWN_MAX: Final = 20
@@ -72,6 +77,22 @@ SHOWN_MAX: Final = 20
     metavar="DATE",
     help="Remove the break that begins on this day. May be repeated.",
 )
+@click.option(
+    "--exchange",
+    "exchanges",
+    type=(parse_date_option, parse_date_option),
+    multiple=True,
+    metavar="HOLIDAY DATE",
+    help="Let the classes of the one-day break on HOLIDAY meet on DATE, instead of that date's own. May be repeated.",
+)
+@click.option(
+    "--drop-exchange",
+    "dropped_exchanges",
+    type=parse_date_option,
+    multiple=True,
+    metavar="HOLIDAY",
+    help="Undo an exchange, and keep the break. May be repeated.",
+)
 @click.option("--zone", metavar="ZONE", help="Also choose the time zone of all terms, such as America/Bogota.")
 @dry_run_option
 @as_option
@@ -83,6 +104,8 @@ def term_dates(
     last: date | None,
     breaks: tuple[Break, ...],
     drops: tuple[date, ...],
+    exchanges: tuple[tuple[date, date], ...],
+    dropped_exchanges: tuple[date, ...],
     zone: str | None,
     is_dry_run: bool,
     principal: Principal,
@@ -92,8 +115,8 @@ def term_dates(
     """Show or set the first day, last day and breaks of TERM.
 
     Dates are written YYYY-MM-DD, and ranges include both ends. Weekly meetings do not take place during a break, so
-    their rooms are free; a booking for a date in a break does take place. Existing breaks are kept unless you drop
-    them.
+    their rooms are free; a booking for a date in a break does take place. Existing breaks and exchanges are kept
+    unless you drop them. If a Tuesday follows the schedule of a Monday holiday, use --exchange.
 
     Dates need a time zone. If the cluster has none, give --zone. The dates and the zone change together, or not at all.
 
@@ -112,17 +135,21 @@ def term_dates(
     Examples:
       aulario term dates 2037-2 2037-08-31 2037-12-18 --zone America/Bogota --pause "2037-09-07 Labor Day"
       aulario term dates 2037-2 --pause "2037-11-23..2037-11-27 Thanksgiving recess"
+      aulario term dates 2037-2 --pause "2037-10-12 Fall holiday" --exchange 2037-10-12 2037-10-13
       aulario term dates 2037-2 --drop-pause 2037-09-07 --dir cluster
       aulario term dates 2037-2
     """
     if first is not None and last is None:
         raise click.UsageError("give both FIRST and LAST, or neither")
-    if first is None and not breaks and not drops and zone is None:
+    class_days: dict[date, date | None] = {**dict(exchanges), **dict.fromkeys(dropped_exchanges)}
+    if len(class_days) < len(exchanges) + len(dropped_exchanges):
+        raise click.UsageError("give each HOLIDAY only once in --exchange and --drop-exchange")
+    if first is None and not (breaks or drops or class_days) and zone is None:
         _print_term_dates(name, read_calendar(cluster, listed_history(cluster), name), cluster, output)
         return
     start, end = (None, None) if first is None else (str(first), str(last))
-    pauses = tuple((str(term_break.first), str(term_break.last), term_break.name) for term_break in breaks)
-    change = DateChange(start, end, pauses, tuple(map(str, drops)), zone)
+    change = DateChange(start, end, tuple(map(Break.to_plain, breaks)), tuple(map(str, drops)), zone)
+    change = _add_exchanges(change, class_days, name, cluster)
     request = plan_dates(Actor.with_key(principal), name, change).command
     validate_request(request, principal)
     command = dates_command(request, str(principal))
@@ -134,6 +161,8 @@ def term_dates(
         [name, *filter(None, (start, end))],
         *(pasteable_option("--pause", format_term_break(term_break)) for term_break in breaks),
         *(pasteable_option("--drop-pause", day) for day in drops),
+        *(f"--exchange {holiday} {class_day}" for holiday, class_day in exchanges),
+        *(pasteable_option("--drop-exchange", holiday) for holiday in dropped_exchanges),
         pasteable_option("--zone", request.zone) if request.zone else "",
         cluster.cluster_flag,
         principal_retry_option(principal),
@@ -148,6 +177,21 @@ def term_dates(
         return _describe_change(command, history, output, receipt)
 
     send_and_print_reply(config, request, principal, options, finish)
+
+
+def _add_exchanges(
+    change: DateChange, class_days: Mapping[date, date | None], term: str, cluster: ClusterOptions
+) -> DateChange:
+    """Add the date of each holiday's classes to a change. This needs a local log, unless the change adds the breaks."""
+    calendar = None
+    if not set(map(str, class_days)) <= {first for first, *_ in change.pauses}:
+        calendar = read_calendar(cluster, local_log(cluster).current(), term)
+    try:
+        for holiday, class_day in class_days.items():
+            change = with_exchange(change, calendar, holiday, class_day)
+    except InvalidDates as error:
+        raise OperationError(f"{error}; give the holiday's date first, and add a new one with --pause", USAGE) from None
+    return change
 
 
 def _print_term_dates(term_name: str, calendar: TermCalendar | None, cluster: ClusterOptions, output: str) -> None:
@@ -198,4 +242,4 @@ def _build_reply_details(
 
 def _calendar_lines(calendar: TermCalendar) -> list[str]:
     dates = f"dates        {calendar.first} to {calendar.last} ({format_count(calendar.week_count, 'week')})"
-    return [dates, *(f"break        {printable_text(format_term_break(term_break))}" for term_break in calendar.breaks)]
+    return [dates, *(f"break        {printable_text(describe_term_break(each))}" for each in calendar.breaks)]

@@ -19,7 +19,7 @@ from ops.web.api.reading.common_parameters import DisplayName, TermState, select
 from ops.web.views.booking_limits import terms_being_prepared
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import SLOT_MINUTES
-from projections.rooms.domain.term_calendar import YEARS
+from projections.rooms.domain.term_calendar import YEARS, TermCalendar
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.placements import DatedMeeting, PlacementQuery
 from projections.rooms.queries.visibility import Reader
@@ -58,6 +58,8 @@ class Day(Struct):
     next: Annotated[DayMeeting | None, Meta(description="The next meeting to start within seven days from now.")]
     classes: Annotated[list[DayMeeting], Meta(description="The meetings on `date`, as they took place if it is past.")]
     term: Annotated[str, Meta(description="The term of `date`. Meetings of overlapping terms are included.")]
+    classes_of: Annotated[dt.date, Meta(description="The holiday whose classes meet on `date`.")] | UnsetType = UNSET
+    classes_meet_on: Annotated[dt.date, Meta(description="The date of this holiday's classes.")] | UnsetType = UNSET
 
 
 class _CachedDay(NamedTuple):
@@ -128,6 +130,8 @@ class _DayCache:
             classes=[meeting for meeting in meetings if meeting.start.date() == date],
             term=terms_by_day[date][0],
         )
+        if reader.may_read_term(api.history, day.term) and (calendar := api.room_maps.calendar(day.term)):
+            _add_exchanged_date(day, calendar)
         return day, {term.name: room.parts or (room.id,) for term, room in rooms.values()}
 
 
@@ -138,6 +142,13 @@ async def get_day(call: Call, parameters: DayQuery) -> Day:
     if parameters.term is not None:
         call.require_visible_term(parameters.term)
     return await call.api.get_service(_DayCache).day(parameters, call.person.reader)
+
+
+def _add_exchanged_date(day: Day, calendar: TermCalendar) -> None:
+    if made_up := calendar.break_made_up_on(day.date):
+        day.classes_of = made_up.first
+    elif calendar.break_moved_from(day.date):
+        day.classes_meet_on = calendar.exchanged_date(day.date)
 
 
 def _visible_terms_on(api: ApiContext, day: dt.date, reader: Reader) -> list[str]:

@@ -15,6 +15,7 @@ from nodes.config.cluster import ClusterConfig
 from ops.config import time_zone
 from ops.services.imports.status_lines import list_import_lines
 from ops.services.terms.name_conflicts import room_name_warnings
+from ops.text.breaks import day_note_in_words
 from ops.text.dates import date_in_words
 from ops.text.today import term_position_in_words
 from ops.text.translations import LANGUAGES, Translations
@@ -150,6 +151,7 @@ def build_routes(
             overview=overview,
             grid=day,
             grid_source=source,
+            grid_note=day_note_in_words(source.calendar, day.day, translate),
             free_rooms_url=grid.free_rooms_url,
             scarcity=_scarcity,
             events=list_events(request, source.term, now),

@@ -1,4 +1,4 @@
-"""/periodos/fechas: set the first and last day of a term, add or remove breaks, and choose the time zone."""
+"""/periodos/fechas: set the first and last day of a term, edit its breaks, and choose the time zone."""
 
 from collections.abc import Mapping, Sequence
 from functools import partial
@@ -11,19 +11,19 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
-from es.name_validation import clean_text
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.messages import DatesRequest, DirectoryRequest, Res
-from ops.config.time_zone import configured_zone, current_moment, is_zone_unknown, today, zone_name
+from ops.config.time_zone import current_moment, is_zone_unknown, today
 from ops.services.errors import InvalidInput
 from ops.services.plans import CommandPlan
 from ops.services.terms.between_terms import plan_years_for_gaps
-from ops.services.terms.date_changes import DateChange, dates_command, plan_dates
+from ops.services.terms.date_changes import dates_command, plan_dates
 from ops.services.terms.date_preview import DatePreview, count_classes, has_bookings, preview_dates
 from ops.services.terms.name_conflicts import TwoRoomNames, check_term_dates, room_name_warnings
 from ops.services.terms.term_warnings import covered_booking_warnings, term_warnings
 from ops.services.terms.time_zone import list_zone_names, plan_time_zone
-from ops.text.dates import date_range_in_words
+from ops.text.breaks import break_dates_in_words, describe_exchange_changes
+from ops.text.dates import date_in_words, date_range_in_words
 from ops.text.effects import schedule_changes_in_words
 from ops.text.refusals import translate_refusal
 from ops.text.translations import Translations
@@ -31,7 +31,7 @@ from ops.web.actions.commands import CommandSender
 from ops.web.actions.dry_runs import dry_run_in_child
 from ops.web.actions.page_action import PageAction
 from ops.web.actions.year_steps import send_year_steps
-from ops.web.form_edits import FormEdit, read_edit
+from ops.web.form_edits import FormEdit
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.administration.drafts import start_as_draft
@@ -40,12 +40,14 @@ from ops.web.rooms.pages.administration.overlapping_terms import add_rooms_to_ye
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_page_in_worker, render_template, translations_for
 from ops.web.sessions import current_user, signed_in_user
+from ops.web.views.dates_form import date_change_from_form, find_edited_break, read_dates_edit
 from ops.web.views.links import BETWEEN_TERMS_PATH, BOOKING_PATH, url_with_query
 from ops.web.views.localization import blocking_request, is_outage, refusal_in_words
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.commands import ACCEPTED, Result
 from projections.rooms.decisions.expected_values import dates_digest, zone_digest
 from projections.rooms.decisions.term_dates import changed_calendar
+from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.term_calendar import Break, InvalidCalendar, InvalidDates, TermCalendar
 from projections.rooms.events import TermDated
 from projections.rooms.history.store import RequestHistory
@@ -74,10 +76,8 @@ def build_routes(
         term = require_term(request, map_builder)
         translate = translations_for(request)
         calendar = map_builder.calendar(term)
-        breaks = [
-            (term_break, date_range_in_words(term_break.first, term_break.last, translate))
-            for term_break in (calendar.breaks if calendar else ())
-        ]
+        breaks = [(each, break_dates_in_words(each, translate)) for each in (calendar.breaks if calendar else ())]
+        edited_break = find_edited_break(calendar, str((form_values or request.query_params).get("receso", "")))
         seq = _seq_of_date_change(follower.history, request.query_params.get("evento", ""))
         effects = effects_of_event(follower.history, seq) if seq else []
         if is_year(follower.history, term):
@@ -90,7 +90,7 @@ def build_routes(
             warnings.append(translate("room_names.year_not_updated", term=term))
         if GAP_NOT_OPENED in request.query_params:
             warnings.append(translate("between_terms.gap_not_opened"))
-        edit = _read_dates_edit(form_values or FormData(), calendar)
+        edit = read_dates_edit(form_values or FormData(), calendar, edited_break)
         # The form is shown with the current values, so this is the last chance to report a conflict.
         errors = {**(errors or {}), **edit.conflict_errors(translate)}
         return render_template(
@@ -100,6 +100,7 @@ def build_routes(
             term=term,
             calendar=calendar,
             breaks=breaks,
+            edited_break=edited_break,
             error=error,
             blocking=blocking,
             edit=edit,
@@ -107,7 +108,7 @@ def build_routes(
             zone_names=list_zone_names(),
             typed=form_values or {},
             is_saved="hecho" in request.query_params and not error,
-            effects=[(effect.name, list(schedule_changes_in_words(effect, translate))) for effect in effects],
+            effects=_describe_effects(effects, translate),
             class_count=count_classes(effects),
             warnings=warnings,
             steps=first_steps(current_user(request), follower.history, map_builder, term),
@@ -118,6 +119,7 @@ def build_routes(
         preview = preview_dates(follower.history, term, calendar, current_moment())
         old_calendar = map_builder.calendar(term)
         kind, changed_break = _find_changed_break(old_calendar, calendar)
+        translate = translations_for(request)
         return render_template(
             request,
             "rooms/date_preview.html",
@@ -126,7 +128,11 @@ def build_routes(
             changed_break=changed_break,
             calendar=calendar,
             old_calendar=old_calendar,
-            date_range=partial(date_range_in_words, translate=translations_for(request)),
+            exchanges=list(describe_exchange_changes(old_calendar, calendar, translate)) if old_calendar else [],
+            date_range=partial(date_range_in_words, translate=translate),
+            date_name=partial(date_in_words, translate=translate, weekday=True),
+            effects=_describe_effects(preview.effects, translate),
+            class_count=count_classes(preview.effects),
             preview=preview,
             notification_key=_notification_key(config, follower.history.is_published(term), preview),
             fields={name: value for name, value in form.items() if name != "revisar"},
@@ -153,12 +159,15 @@ def build_routes(
         translate = translations_for(request)
         old_calendar = map_builder.calendar(term)
         old_zone = follower.history.directory.time_zone
-        edit = _read_dates_edit(form, old_calendar)
+        edit = read_dates_edit(form, old_calendar, find_edited_break(old_calendar, str(form.get("receso", ""))))
         if "zona" in form and ("solo_zona" in form or "desde" not in form):
             return await save_zone(request, term, form, edit, old_zone)
         if edit.conflicts:
             return await show_dates_form(request, translate("refused.NOT_CHANGED"), form)
-        change = _date_change_from_form(form, edit)
+        try:
+            change = date_change_from_form(form, edit, old_calendar)
+        except InvalidDates as error:
+            return await show_dates_form(request, _describe_date_error(error, translate), form)
         if is_zone_unknown() and change.zone is None:
             return await show_dates_form(request, form_values=form, errors={"zona": translate("time_zone.required")})
         action = PageAction(request, "set term dates", term=term)
@@ -260,28 +269,8 @@ def _seq_of_date_change(history: RequestHistory, seq_text: str) -> int:
     return seq if note is not None and note.type == TermDated.__name__ else 0
 
 
-def _read_dates_edit(form: FormData, calendar: TermCalendar | None) -> FormEdit:
-    """Read the changes of the first day, the last day and the zone. An empty zone changes nothing."""
-    # A zone that only this machine has counts as a change, so that saving records it for all machines.
-    zone = configured_zone() or ("" if zone_name() in list_zone_names() else zone_name())
-    current = {"desde": "", "hasta": "", "zona": zone}
-    if calendar is not None:
-        current |= {"desde": str(calendar.first), "hasta": str(calendar.last)}
-    submitted = {name: clean_text(str(form[name])) for name in current if name in form}
-    if not submitted.get("zona"):
-        submitted.pop("zona", None)
-    return read_edit(form, submitted, current)
-
-
-def _date_change_from_form(form: FormData, edit: FormEdit) -> DateChange:
-    """Read whichever of the page's three forms of dates was posted."""
-    form_values = {name: clean_text(str(value)) for name, value in form.items()}
-    if "quita" in form_values:
-        return DateChange(drops=(form_values["quita"],))
-    if "pausa" in form_values:
-        first = form_values.get("inicio", "")
-        return DateChange(pauses=((first, form_values.get("fin") or first, form_values["pausa"]),))
-    return DateChange(first=edit.changes.get("desde"), last=edit.changes.get("hasta"), zone=edit.changes.get("zona"))
+def _describe_effects(effects: Sequence[BookingEffect], translate: Translations) -> list[tuple[str, list[str]]]:
+    return [(effect.name, list(schedule_changes_in_words(effect, translate))) for effect in effects]
 
 
 def _describe_refusal(refusal: Res | Result, translate: Translations) -> str:
@@ -292,11 +281,13 @@ def _describe_refusal(refusal: Res | Result, translate: Translations) -> str:
 
 
 def _find_changed_break(old: TermCalendar | None, new: TermCalendar) -> tuple[str, Break | None]:
-    """Return the kind of a change, as a key in `term_dates.preview.titles`, and the break that it adds or removes."""
+    """Return the kind of a change, as a key in `term_dates.preview.titles`, and the break that it concerns."""
     old_breaks = set(old.breaks if old else ())
-    if added_breaks := set(new.breaks) - old_breaks:
-        return "add", added_breaks.pop()
-    if removed_breaks := old_breaks - set(new.breaks):
+    added_breaks = set(new.breaks) - old_breaks
+    removed_breaks = old_breaks - set(new.breaks)
+    if added_breaks:
+        return "exchange" if removed_breaks else "add", added_breaks.pop()
+    if removed_breaks:
         return "remove", removed_breaks.pop()
     return "save", None
 

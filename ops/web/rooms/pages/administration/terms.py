@@ -26,6 +26,7 @@ from ops.services.terms.lifecycle import (
 from ops.services.terms.name_conflicts import room_name_warnings
 from ops.services.terms.term_rules import status_of
 from ops.services.terms.term_warnings import term_warnings
+from ops.text.breaks import break_dates_in_words
 from ops.text.dates import date_range_in_words
 from ops.text.translations import LANGUAGES, Translations
 from ops.web.actions.commands import CommandSender, operator_principal
@@ -102,6 +103,7 @@ def build_routes(
             has_earlier_terms=len(names) < len(all_names),
             between_terms=between_terms_row(follower.history),
             warnings=warnings,
+            break_dates=partial(break_dates_in_words, translate=translations_for(request)),
             date_range=partial(date_range_in_words, translate=translations_for(request)),
             current=map_builder.current_term,
             usual=map_builder.default_term,

@@ -11,6 +11,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from ops.services.timetable import closure_notes
+from ops.text.breaks import day_note_in_words
 from ops.text.dates import date_in_words, date_range_in_words
 from ops.text.former_names import rename_in_words
 from ops.web.actions.room_edit_link import offered_edit_url
@@ -241,17 +242,18 @@ def _build_class_columns(classes: ClassWeek) -> tuple[range, list[DayColumn]]:
 
 
 def _is_always_shown(context: ScheduleContext, day: date) -> bool:
-    """Return whether a day gets a column even without meetings: a usual teaching day, or the one that was chosen."""
+    """Return whether a day gets a column even without meetings: a teaching day, or the one that was chosen."""
+    calendar = context.builder_on(day).schedule.calendar
+    if calendar is not None and calendar.exchanged_date(day) != day:
+        return True
     return day.weekday() < context.extent.days or day == context.day != context.today
 
 
 def _build_day_column(builder: BlockBuilder, day: date, blocks: Sequence[Block]) -> DayColumn:
-    calendar = builder.schedule.calendar
-    note = ""
-    if not builder.schedule.covers(day):
+    if builder.schedule.covers(day):
+        note = day_note_in_words(builder.schedule.calendar, day, builder.translate)
+    else:
         note = builder.translate("schedule.not_in_term")
-    elif calendar is not None and (pause := calendar.break_on(day)):
-        note = pause.name
     return DayColumn(day, _arrange_in_lanes(blocks), note)
 
 

@@ -16,6 +16,7 @@ from es.name_validation import fold_for_search
 from nodes.config.cluster import ClusterConfig
 from ops.config import time_zone
 from ops.services.imports.permissions import requestable_faculties
+from ops.text.breaks import day_note_in_words, day_note_sentence
 from ops.text.dates import date_in_words
 from ops.text.former_names import rename_in_words
 from ops.text.meeting_times import time_range_in_words
@@ -128,7 +129,7 @@ def render_day_page(
         audience=audience,
         context=context,
         heading=_date_heading(context),
-        pause=schedule.calendar.break_on(day) if schedule.calendar else None,
+        day_note=day_note_sentence(schedule.calendar, day, translate),
         search=search,
         rename_note=rename_in_words(history, search.text, schedule.term, translate) if rooms else "",
         free_times=[format_time_input(minutes) for minutes in search.free_interval]
@@ -151,6 +152,7 @@ def render_day_page(
         page_count=len(pages),
         link=partial(_day_grid_url, request, context),
         nearby_days=[day + timedelta(offset) for offset in range(-NEARBY_DAYS, NEARBY_DAYS + 1)],
+        note_on=partial(day_note_in_words, context.calendar, translate=translate),
         nearest_day=nearest_day(context.calendar, day),
         in_words=partial(date_in_words, translate=translate, weekday=True),
         all_buildings=sorted({room.building for room in offered}, key=name_sort_key),
