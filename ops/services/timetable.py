@@ -12,8 +12,10 @@ from ops.text.dates import date_limits_in_words, date_range_in_words
 from ops.text.placements import append_date_limits, closures_in_words
 from ops.text.translations import Translations
 from projections.rooms.domain.catalog import Room
-from projections.rooms.domain.meeting_times import DAYS, format_time_of_day
+from projections.rooms.domain.displayed_times import displayed_span
+from projections.rooms.domain.meeting_times import SLOTS_A_DAY, format_time_of_day
 from projections.rooms.domain.name_matching import normalize_name
+from projections.rooms.domain.real_week import weekday_code
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.placements import DatedMeeting, PlacementQuery
@@ -94,6 +96,9 @@ def timetable_row(
     requirements = requirements_of(history, meeting, seq)
     also = "; ".join(requirements.also)
     details = dict(requirements.details)
+    if dated_times and meeting.day is not None and meeting.weeks.bit_count() == 1:
+        start, _, weeks = displayed_span(dated_times.stored.spans[0], dated_times.calendar)
+        meeting = meeting._replace(day=start // SLOTS_A_DAY, weeks=weeks)
     return {**meeting_export_row(meeting), **non_empty_fields(also=also, dates=dates, details=details)}
 
 
@@ -103,7 +108,7 @@ def dated_meeting_row(history: RequestHistory, term: str, meeting: DatedMeeting,
     return {
         "date": str(meeting.day),
         "term": term,
-        "day": DAYS[meeting.day.weekday()],
+        "day": weekday_code(meeting.day),
         "start": format_time_of_day(meeting.start),
         "end": format_time_of_day(meeting.end),
         "room": meeting.room,

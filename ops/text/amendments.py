@@ -77,7 +77,7 @@ def describe_times_by_pattern(dated_times: DatedTimes, translate: Translations) 
     for day, start, end in dated_times.occurrences():
         by_time[start, end].append(day)
     return [
-        _pattern_in_words(group, *times, all_meetings, translate)
+        _pattern_in_words(group, *times, all_meetings, dated_times.calendar, translate)
         for times, days in by_time.items()
         for group in _group_weekdays_by_date_range(days, dated_times.calendar)
     ]
@@ -96,17 +96,14 @@ def _group_weekdays_by_date_range(days: Sequence[date], calendar: TermCalendar) 
     """Group sorted dates by weekday, and join the weekdays that begin and end together."""
 
     def covers_date_range(own_days: Sequence[date], first: date, last: date) -> bool:
-        before = own_days[0] - timedelta(weeks=1)
-        after = own_days[-1] + timedelta(weeks=1)
-        while before >= first and calendar.break_on(before):
-            before -= timedelta(weeks=1)
-        while after <= last and calendar.break_on(after):
-            after += timedelta(weeks=1)
-        return before < first and last < after
+        weekday = calendar.stored_weekday(own_days[0])
+        possible = (calendar.date_of(week, weekday) for week in range(1, calendar.week_count + 1))
+        missing = (day for day in possible if first <= day < own_days[0] or own_days[-1] < day <= last)
+        return all(map(calendar.break_on, missing))
 
     by_weekday = defaultdict[int, list[date]](list)
     for day in days:
-        by_weekday[day.weekday()].append(day)
+        by_weekday[calendar.stored_weekday(day)].append(day)
     groups: list[list[list[date]]] = []
     for own_days in by_weekday.values():
         for group in groups:
@@ -122,16 +119,23 @@ def _group_weekdays_by_date_range(days: Sequence[date], calendar: TermCalendar) 
 
 
 def _pattern_in_words(
-    days: Sequence[date], start: int, end: int, all_meetings: Iterable[Occurrence], translate: Translations
+    days: Sequence[date],
+    start: int,
+    end: int,
+    all_meetings: Iterable[Occurrence],
+    calendar: TermCalendar,
+    translate: Translations,
 ) -> str:
     if len(days) == 1:
         return f"{date_in_words(days[0], translate)}, {time_range_in_words(start, end)}"
-    weekdays = {day.weekday() for day in days}
+    weekdays = set(map(calendar.stored_weekday, days))
     selected_days = set(days)
     midnights = (weekday * SLOTS_A_DAY for weekday in weekdays)
     hours = sorted_hours((midnight + start // SLOT_MINUTES, midnight + end // SLOT_MINUTES) for midnight in midnights)
     # A range ends at a meeting of the same pattern that is not affected.
-    candidates = {day for day, *times in all_meetings if day.weekday() in weekdays and times == [start, end]}
+    candidates = {
+        day for day, *times in all_meetings if calendar.stored_weekday(day) in weekdays and times == [start, end]
+    }
     runs = [
         list(run)
         for is_selected, run in groupby(sorted(candidates | selected_days), selected_days.__contains__)

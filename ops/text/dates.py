@@ -11,11 +11,9 @@ from ops.config.time_zone import local_datetime
 from ops.text.meeting_times import hours_in_words, join_with_and, time_range_in_words, weeks_in_words
 from ops.text.translations import Translations
 from projections.rooms.domain.dated_times import DatedTimes
+from projections.rooms.domain.displayed_times import displayed_span
 from projections.rooms.domain.meeting_times import (
     ALL_WEEKS,
-    DAYS,
-    SLOT_MINUTES,
-    SLOTS_A_DAY,
     Hours,
     Span,
     has_weeks_per_meeting,
@@ -27,7 +25,8 @@ from projections.rooms.domain.meeting_times import (
     without_weeks,
 )
 from projections.rooms.domain.periods import WHOLE_DAYS, Period, Times
-from projections.rooms.domain.requested_dates import spans_overlapping
+from projections.rooms.domain.real_week import weekday_code
+from projections.rooms.domain.requested_dates import span_on_date, spans_overlapping
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar, times_within_term
 
 _RANGES_MAX: Final = 3
@@ -38,7 +37,7 @@ _RANGES_MAX: Final = 3
 def date_in_words(day: date, translate: Translations, *, weekday: bool = False) -> str:
     """Format a date without its year: `October 12`, or `Monday, October 12`."""
     text = translate("dates.day", day=day.day, month=translate(f"months.{day.month}"))
-    return translate("dates.weekday", weekday=translate(f"days.{DAYS[day.weekday()]}"), date=text) if weekday else text
+    return translate("dates.weekday", weekday=translate(f"days.{weekday_code(day)}"), date=text) if weekday else text
 
 
 def date_with_year_in_words(day: date, translate: Translations) -> str:
@@ -125,7 +124,7 @@ def meetings_in_words(dated_times: DatedTimes, translate: Translations) -> str:
         return hours_in_words(weekly_hours(dated_times), translate)
     occurrences = weekly.occurrences()
     if len({occurrence.day for occurrence in occurrences}) == 1:
-        return _pattern_in_words(occurrences, (), translate)
+        return _pattern_in_words(occurrences, (), dated_times.calendar, translate)
     text, has_hours = _describe_limited_times(weekly, dated_times.calendar, translate)
     return text if has_hours else f"{hours_in_words(weekly_hours(dated_times), translate)}, {text}"
 
@@ -144,6 +143,13 @@ def weekly_hours(dated_times: DatedTimes) -> Hours:
     """Return those of a request's weekly meetings that `dated_times` includes in any week."""
     times = dated_times.times or dated_times.stored
     return sorted_hours((start, end) for start, end, _ in spans_overlapping(spans_of(dated_times.hours), times))
+
+
+def displayed_weekly_hours(dated_times: DatedTimes) -> Hours:
+    """Like `weekly_hours`, but a single meeting on an exchanged day has that day's own weekday."""
+    times = dated_times.times or dated_times.stored
+    spans = (span for span in spans_of(dated_times.hours) if spans_overlapping([span], times))
+    return sorted_hours(displayed_span(span, dated_times.calendar)[:2] for span in spans)
 
 
 def _schedule_in_words(
@@ -194,7 +200,7 @@ def _weekly_dates_in_words(
         ranges[has_meeting].append((run_days[0], run_days[-1]))
     has_whole_days = occurrences == [occurrence for occurrence in possible if occurrence.day in days]
     if not has_whole_days or len(ranges[True]) > max(_RANGES_MAX, 2 * len(patterns)):
-        return "; ".join(_pattern_in_words(pattern, possible, translate) for pattern in patterns)
+        return "; ".join(_pattern_in_words(pattern, possible, calendar, translate) for pattern in patterns)
     if len(ranges[False]) < len(ranges[True]):
         dates = translate("dates.except", dates=_ranges_in_words(ranges[False], translate)) if ranges[False] else ""
     else:
@@ -221,11 +227,11 @@ def _describe_limited_times(
     days = {occurrence.day for occurrence in occurrences}
     ranges = dated_times.date_ranges()
     has_whole_days = occurrences == [occurrence for occurrence in all_occurrences if occurrence.day in days]
-    if has_whole_days and (len(ranges) <= _RANGES_MAX or _weekdays(occurrences) == _weekdays(all_occurrences)):
+    has_all_weekdays = _stored_weekdays(occurrences, calendar) == _stored_weekdays(all_occurrences, calendar)
+    if has_whole_days and (len(ranges) <= _RANGES_MAX or has_all_weekdays):
         return _ranges_in_words(ranges, translate), False
-    return "; ".join(
-        _pattern_in_words(pattern, all_occurrences, translate) for pattern in _weekly_patterns(occurrences, calendar)
-    ), True
+    patterns = _weekly_patterns(occurrences, calendar)
+    return "; ".join(_pattern_in_words(pattern, all_occurrences, calendar, translate) for pattern in patterns), True
 
 
 def _period_in_words(period: Period, translate: Translations) -> str:
@@ -234,8 +240,8 @@ def _period_in_words(period: Period, translate: Translations) -> str:
     return translate("dates.weeks", count=period.weeks.bit_count(), weeks=weeks_in_words(period.weeks))
 
 
-def _weekdays(occurrences: Iterable[Occurrence]) -> set[int]:
-    return {occurrence.day.weekday() for occurrence in occurrences}
+def _stored_weekdays(occurrences: Iterable[Occurrence], calendar: TermCalendar) -> set[int]:
+    return {calendar.stored_weekday(occurrence.day) for occurrence in occurrences}
 
 
 def _ranges_in_words(ranges: Sequence[tuple[date, date]], translate: Translations) -> str:
@@ -246,26 +252,25 @@ def _weekly_patterns(occurrences: Iterable[Occurrence], calendar: TermCalendar) 
     """Group the occurrences of weekly meetings that take place in the same weeks."""
     meetings: dict[tuple[int, int, int], list[Occurrence]] = defaultdict(list)
     for occurrence in occurrences:
-        meetings[occurrence.day.weekday(), occurrence.start, occurrence.end].append(occurrence)
+        meetings[calendar.stored_weekday(occurrence.day), occurrence.start, occurrence.end].append(occurrence)
     patterns: dict[tuple[int, ...], list[Occurrence]] = defaultdict(list)
     for meeting in meetings.values():
-        patterns[tuple(calendar.week_of(occurrence.day) for occurrence in meeting)] += meeting
+        patterns[tuple(calendar.stored_week(occurrence.day) for occurrence in meeting)] += meeting
     return list(patterns.values())
 
 
 def _pattern_in_words(
-    pattern: Collection[Occurrence], all_occurrences: Iterable[Occurrence], translate: Translations
+    pattern: Collection[Occurrence],
+    all_occurrences: Iterable[Occurrence],
+    calendar: TermCalendar,
+    translate: Translations,
 ) -> str:
     days = {occurrence.day for occurrence in pattern}
-    weekdays = _weekdays(pattern)
+    weekdays = _stored_weekdays(pattern, calendar)
     if len(days) == 1:
         times = [time_range_in_words(occurrence.start, occurrence.end) for occurrence in pattern]
         return f"{date_in_words(min(days), translate)}, {join_with_and(times, translate)}"
-    possible = sorted({occurrence.day for occurrence in all_occurrences if occurrence.day.weekday() in weekdays})
+    possible = sorted({day for day, _, _ in all_occurrences if calendar.stored_weekday(day) in weekdays})
     runs = [list(run) for is_own, run in groupby(possible, key=days.__contains__) if is_own]
-    slots = {
-        (occurrence.day.weekday() * SLOTS_A_DAY, occurrence.start // SLOT_MINUTES, occurrence.end // SLOT_MINUTES)
-        for occurrence in pattern
-    }
-    hours = sorted_hours((midnight + start, midnight + end) for midnight, start, end in slots)
+    hours = sorted_hours(span_on_date(*occurrence, calendar)[:2] for occurrence in pattern)
     return f"{hours_in_words(hours, translate)}, {_ranges_in_words([(run[0], run[-1]) for run in runs], translate)}"

@@ -6,6 +6,7 @@ from typing import Final
 from ops.text.dates import requested_times_in_words
 from ops.text.meeting_times import hours_as_phrase, hours_with_full_day_names, join_with_and, weeks_in_words
 from ops.text.translations import Translations, get_translations
+from projections.rooms.domain.displayed_times import displayed_times
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.queries.explanations import FEWER, NOT_ENOUGH, WHOLE, ResultExplanation
@@ -51,7 +52,7 @@ def result_reason_in_words(
         if reason.shared:
             sentences.append(translate("reason.shared", count=reason.shared))
         if reason.taken and lists_rooms:
-            sentences.append(_taken_rooms_in_words(reason, translate))
+            sentences.append(_taken_rooms_in_words(reason, calendar, translate))
     else:
         is_met = was_confirmed and reason.code == WHOLE
         sentences.append(translate("reason.whole" if is_met else "reason.enough", left=rooms_left_text))
@@ -76,14 +77,14 @@ def result_reason_in_words(
     return " ".join(sentences)
 
 
-def _taken_rooms_in_words(reason: ResultExplanation, translate: Translations) -> str:
+def _taken_rooms_in_words(reason: ResultExplanation, calendar: TermCalendar | None, translate: Translations) -> str:
     """Describe the suitable rooms that were unavailable, and the requests that occupied them."""
     parts = []
     for rooms, occupants in reason.taken:
         occupant_names: list[str] = []
         names = join_with_and(rooms, translate)
         for blocker in occupants[:HAD_MAX]:
-            times_text = hours_as_phrase(blocker.hours, translate)
+            times_text = hours_as_phrase(displayed_times(blocker.hours, calendar), translate)
             occupant_names.append(
                 translate(
                     "reason.had_too" if occupant_names else "reason.had", program=blocker.display_label, when=times_text

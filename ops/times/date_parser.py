@@ -10,6 +10,7 @@ from typing import Final
 from es.text_cache import text_cache
 from ops.times.calendar_names import fold_case, load_all_languages, split_words
 from ops.times.weekdays import TimeParseError
+from projections.rooms.domain.real_week import real_weekday
 
 _NUMERIC: Final = re.compile(r"(?:\D+ )?(\d{4}|\d{1,2})(?:[-/.年년] ?)(\d{1,2})(?:[-/.月월] ?)(\d{4}|\d{1,2})[.日일]?")
 _MILITARY_RANGE: Final = re.compile(r"\d{3} ?- ?\d{3}")
@@ -166,7 +167,7 @@ class DateParser:
         weekdays = {
             number for word in words for language in load_all_languages() for number in language.days.find(word)
         }
-        if weekdays and day.weekday() not in weekdays:
+        if weekdays and real_weekday(day) not in weekdays:
             raise TimeParseError("other_year", cell, str(year))
         return day
 

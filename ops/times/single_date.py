@@ -13,10 +13,10 @@ from ops.times.time_parser import MeetingTimeParser
 from ops.times.weekdays import TimeParseError
 from projections.rooms.domain.limits import DATES_MAX
 from projections.rooms.domain.meeting_times import (
-    DAYS,
     SLOT_MINUTES,
     weekdays_by_time,
 )
+from projections.rooms.domain.real_week import real_weekday, weekday_code
 from projections.rooms.domain.requirements import DatedSpan
 from projections.rooms.domain.term_calendar import TermCalendar
 
@@ -156,15 +156,15 @@ def _has_month(date_text: str) -> bool:
 def _check_weekday(text: str, day: date) -> None:
     if name := text.rstrip("."):
         weekdays = {number for language in load_all_languages() for number in language.days.find(name)}
-        if day.weekday() not in weekdays:
+        if real_weekday(day) not in weekdays:
             raise UnbookableDate("other_weekday" if weekdays else "not_one_date", day=day, text=name)
 
 
 def _parse_time_ranges(text: str, day: date) -> Sequence[tuple[int, int]]:
     """Parse times such as `10-12, 14-16` into starts and ends, in minutes since midnight."""
-    weekly_text = f"{DAYS[day.weekday()]} {text}"
+    weekly_text = f"{weekday_code(day)} {text}"
     days_by_times = weekdays_by_time(MeetingTimeParser([weekly_text]).read(weekly_text))
-    if any(days != [day.weekday()] for days in days_by_times.values()):
+    if any(days != [real_weekday(day)] for days in days_by_times.values()):
         raise UnbookableDate("not_one_date")
     return [(start * SLOT_MINUTES, end * SLOT_MINUTES) for start, end in days_by_times]
 

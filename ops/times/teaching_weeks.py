@@ -3,6 +3,7 @@
 from calendar import SATURDAY
 from collections.abc import Iterable
 
+from projections.rooms.domain.real_week import next_weekday
 from projections.rooms.domain.term_calendar import Break, TermCalendar
 
 
@@ -13,7 +14,8 @@ def recess_weeks(calendar: TermCalendar) -> list[int]:
 
 
 def _weekday_breaks(calendar: TermCalendar, week: int) -> list[Break | None]:
-    return [calendar.break_on(calendar.date_of(week, weekday)) for weekday in range(SATURDAY)]
+    start = calendar.week_start(week)
+    return [calendar.break_on(next_weekday(start, weekday)) for weekday in range(SATURDAY)]
 
 
 def recess_names(calendar: TermCalendar) -> list[str]:

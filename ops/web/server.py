@@ -49,6 +49,7 @@ from ops.web.sessions import LOAD_ANEW, Page, current_user, is_requester
 from ops.web.sessions import translations_for as translations_for
 from ops.web.shared_refreshes import SharedRefreshMiddleware
 from ops.web.template_cache import TemplateCache
+from projections.rooms.domain.real_week import is_weekend, weekday_code
 
 HERE: Final = Path(__file__).parent
 LIVE: Final = Freshness("live")
@@ -301,6 +302,8 @@ def _template_environment(app_folders: tuple[tuple[str, Path], ...]) -> Environm
     loader = ChoiceLoader([FileSystemLoader(HERE / "templates"), app_loader])
     environment = Environment(loader=loader, auto_reload=False, **_TEMPLATE_OPTIONS)
     environment.context_class = PageContext
+    environment.filters["weekday_code"] = weekday_code
+    environment.tests["weekend"] = is_weekend
     environment.filters["upper_first"] = lambda text: text[:1].upper() + text[1:]
     return environment
 

@@ -14,6 +14,7 @@ from ops.lists.requests import read_list
 from projections.rooms.commands import Amendment, Change
 from projections.rooms.domain.catalog import CLASSROOM, LAB, Room
 from projections.rooms.domain.meeting_times import DAYS, parse_meeting_times
+from projections.rooms.domain.real_week import start_of_week, weekday_code
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_rules import EVERYONE, TermRules
 
@@ -80,7 +81,7 @@ class InventedTerm:
     def __init__(self, name: str, today: date, faculty_names: Mapping[int, str]) -> None:
         self.name = name
         self.today = today
-        self.first = today - timedelta(days=today.weekday(), weeks=CURRENT_WEEK - 1)
+        self.first = start_of_week(today) - timedelta(weeks=CURRENT_WEEK - 1)
         self.last = self.first + timedelta(weeks=WEEKS, days=-1)
         # The sections are read as an import would read them, so that importing the changed list recognizes them.
         planned = list(_plan_sections())
@@ -158,7 +159,7 @@ class InventedTerm:
             yield requester, faculty_id, title, rooms[room], Requirements(seats=seats, dates=(meeting,))
 
     def _meets_today(self, section: InventedSection) -> bool:
-        return DAYS[self.today.weekday()] in section.days
+        return weekday_code(self.today) in section.days
 
 
 def campus_rooms() -> list[Room]:

@@ -14,6 +14,7 @@ from ops.lists.tables.columns import FROM, HOURS, UNTIL, cache_by_cells, cell_at
 from ops.lists.tables.table_detection import DetectedTable
 from ops.times.date_parser import DateParser, is_open_range, split_date_and_time, split_date_range
 from ops.times.weekdays import TimeParseError
+from projections.rooms.domain.real_week import real_weekday
 from projections.rooms.domain.term_calendar import TermCalendar
 
 _MONTHS: Final = 12
@@ -72,7 +73,7 @@ class RowDates:
         return None
 
     def possible_weekdays(self, row: Row) -> set[int]:
-        return {day.weekday() for cell in self.cells(row) for day in self._parser.possible_dates(cell)}
+        return {real_weekday(day) for cell in self.cells(row) for day in self._parser.possible_dates(cell)}
 
     def lists_single_meetings(self) -> bool:
         """Return whether most sections with a single date per row have only one such row, as exams do."""

@@ -4,6 +4,7 @@ A cell that says `KW` or `CW` has calendar weeks. Plain numbers count what the u
 title says, or else weeks of the term. In the last case they may be doubtful.
 """
 
+from calendar import MONDAY
 from collections import Counter
 from datetime import date
 from functools import cache, cached_property
@@ -23,8 +24,10 @@ from ops.times.weekdays import TimeParseError
 from ops.words import words_in
 from projections.rooms.domain.limits import WEEKS_MAX
 from projections.rooms.domain.meeting_times import Weeks, week_mask, week_ranges
+from projections.rooms.domain.real_week import iso_week, next_weekday
 from projections.rooms.domain.requested_dates import week_numbering_calendar
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.term_calendar import TermCalendar
 
 _HALF_A_YEAR: Final = 26
 _OVERRUN_MAX: Final = 2
@@ -75,6 +78,10 @@ def _holds_calendar_weeks(table: DetectedTable, index: int) -> bool:
     if not names_calendar_weeks(first_cell):
         return False
     return all(names_calendar_weeks(cell) and find_week_numbers(cell) for cell in table.distinct_cells(index))
+
+
+def _calendar_week(calendar: TermCalendar, week: int) -> int:
+    return iso_week(next_weekday(calendar.week_start(week), MONDAY))
 
 
 def _numbers_in(weeks: Weeks) -> set[int]:
@@ -203,7 +210,7 @@ class WeekColumn:
         elif numbering == TEACHING_WEEKS:
             weeks = [to_term_week(number, self._recess_weeks) for number in numbers]
         else:
-            weeks = [week for week in self._year_around_term if calendar.date_of(week, 0).isocalendar().week in numbers]
+            weeks = [week for week in self._year_around_term if _calendar_week(calendar, week) in numbers]
         if not any(1 <= week <= calendar.week_count for week in weeks):
             raise TimeParseError("not_in_term", cell)
         mask = week_mask([week for week in weeks if 1 <= week <= WEEKS_MAX])

@@ -110,6 +110,8 @@ class BookingEditor:
             raise self.error("dated_details")
         if amendment.restores:
             return amendment
+        if amendment.hours and (calendar := self.booking.calendar):
+            amendment = amendment._replace(hours=calendar.stored_hours(amendment.hours, scope.first, scope.last))
         if amendment.accounts is not None and self._states_all_instructors(amendment, scope):
             amendment = amendment._replace(assignments=())
         elif self._confirms_instructors(amendment):
@@ -161,7 +163,7 @@ class BookingEditor:
 
     def _require_time_for_each_meeting(self, selected: Sequence[Occurrence], amendment: Amendment) -> None:
         """Refuse fewer new times than a day has meetings, because the others would be cancelled unasked."""
-        weekday = selected[0].day.weekday()
+        weekday = self._require_calendar_containing(selected[0].day).stored_weekday(selected[0].day)
         new_hours = [start for start, _ in meetings(amendment.hours or ()) if start // SLOTS_A_DAY == weekday]
         if 0 < len(amendment.dates or new_hours) < len(selected):
             raise self.error("ambiguous", day=selected[0].day, count=len(selected))
@@ -275,7 +277,7 @@ class BookingEditor:
         self, candidates: Sequence[Occurrence], day: date, start: int | None, during: Hours, code_if_none: str
     ) -> Occurrence:
         calendar = self._require_calendar_containing(day)
-        hours = Times.of(during)
+        hours = calendar.days_at(day, day, during)
         matches = [
             meeting
             for meeting in candidates
@@ -379,7 +381,7 @@ class SelectedMeetings(NamedTuple):
             return []
         hours = self.editor.booking.requirements.hours
         weekdays = [span[0] // SLOTS_A_DAY for span in meetings(hours) if _slots_to_minutes(*span) == (start, end)]
-        return weekdays if day.weekday() in weekdays else []
+        return weekdays if self.calendar.stored_weekday(day) in weekdays else []
 
     def cancel(self) -> CorrectPlacements:
         """Cancel the meetings. A booking that loses them all is kept, because a release could not be undone."""

@@ -67,7 +67,8 @@ class CorrectionScope(NamedTuple):
     ) -> CorrectPlacements:
         """Return the command limited to this scope. Raises InvalidCorrection."""
         self.check(command.term, calendar)
-        first, last, hours, *_ = self
+        first, last = self.first, self.last
+        hours = self._stored_hours(calendar)
         if first and last and calendar and not amends:
             return command._replace(at=calendar.periods(first, last, hours))
         return command._replace(at=(Period(hours),) if hours else None, **self._command_date_fields(calendar))
@@ -75,7 +76,8 @@ class CorrectionScope(NamedTuple):
     def resolve_times(self, calendar: TermCalendar | None) -> DateScope:
         """Return the times to which the servers apply a valid scope."""
         scope = date_scope(calendar, **self._command_date_fields(calendar))
-        return scope._replace(times=scope.times & Times.of(self.hours), is_default=False) if self.hours else scope
+        hours = self._stored_hours(calendar)
+        return scope._replace(times=scope.times & Times.of(hours), is_default=False) if hours else scope
 
     def check(self, term: str, calendar: TermCalendar | None) -> None:
         """Raise InvalidCorrection unless the dates select some time of the term."""
@@ -88,7 +90,7 @@ class CorrectionScope(NamedTuple):
         if self.first is None and calendar.first <= last < first:
             raise InvalidCorrection("over", {"last": last})
         try:
-            calendar.times(first, last, self.hours)
+            calendar.times(first, last, self._stored_hours(calendar))
         except InvalidDates as error:
             outside = [day for day in (first, last) if day not in calendar]
             if last < first and self.first and self.last:
@@ -97,6 +99,9 @@ class CorrectionScope(NamedTuple):
                 raise InvalidCorrection("other_weekday", {}, error.suggestion) from None
             values = {"day": outside[0], "first": calendar.first, "last": calendar.last}
             raise InvalidCorrection("outside", values, error.suggestion if first <= last else None) from None
+
+    def _stored_hours(self, calendar: TermCalendar | None) -> Hours:
+        return self.hours if calendar is None else calendar.stored_hours(self.hours, self.first, self.last)
 
     def _default_first_day(self, calendar: TermCalendar | None) -> date | None:
         if self.today is None or self.first is not None or calendar is None:

@@ -44,7 +44,8 @@ def apply_date_range(
     if calendar is None or not (first or last or requirements.dates):
         return requirements
     if first and last:
-        calendar.times(first, last, requirements.hours)  # its errors suggest the date that was meant
+        # Its errors suggest the date that was meant.
+        calendar.times(first, last, calendar.stored_hours(requirements.hours, first, last))
     resolved = resolve_dates(requirements, calendar)
     if len({day for day, _, _ in requirements.dates}) == 1:  # a retry of a logged request must have the same form
         return requirements._replace(hours=resolved.hours, weeks=resolved.weeks, dates=())

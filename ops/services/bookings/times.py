@@ -10,7 +10,6 @@ from ops.services.errors import InvalidInput
 from ops.services.plans import Note
 from ops.text.translations import get_translations
 from projections.rooms.domain.meeting_times import (
-    DAYS,
     Hours,
     Weeks,
     format_hours_compactly,
@@ -18,6 +17,7 @@ from projections.rooms.domain.meeting_times import (
     parse_week_ranges,
     week_texts,
 )
+from projections.rooms.domain.real_week import weekday_code
 from projections.rooms.domain.requirements import DatedSpan, dated_span_text, parse_dated_span
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
 lazy from ops.times import single_date
@@ -102,7 +102,7 @@ def describe_dates(dates: tuple[DatedSpan, ...]) -> Note:
     day = dates[0][0]
     if day != dates[-1][0]:
         return Note("understood_times.dates", {"count": len(dates), "dates": ", ".join(map(dated_span_text, dates))})
-    weekday = DAYS[date.fromisoformat(day).weekday()]
+    weekday = weekday_code(date.fromisoformat(day))
     times = (f"{weekday} {format_time_of_day(start)}-{format_time_of_day(end)}" for _, start, end in dates)
     return Note("understood_times.one_date", {"day": day, "times": ", ".join(times)})
 

@@ -28,6 +28,7 @@ from projections.rooms.domain.meeting_times import (
 )
 from projections.rooms.domain.name_matching import name_sort_key
 from projections.rooms.domain.periods import WHOLE_DAYS, Times
+from projections.rooms.domain.real_week import real_weekday
 from projections.rooms.domain.term_calendar import TermCalendar, times_within_term
 
 TimeOfDay: TypeAlias = tuple[int, int]
@@ -169,7 +170,7 @@ def _weekly_meetings(version: SectionVersion, calendar: TermCalendar) -> Iterato
         weeks = meeting_weeks & requested.weeks_during(start, end)
         usual_rooms = tuple(dict.fromkeys(room for room, room_weeks in placed if room_weeks & weeks))
         is_constant = all(room_weeks & weeks in (0, weeks) for _, room_weeks in placed)
-        for week, day in _weeks_with_dates(calendar.date_of(1, weekday), weeks):
+        for week, day in _weeks_with_dates(calendar, weekday, weeks):
             rooms[day] = (
                 usual_rooms
                 if is_constant
@@ -179,9 +180,9 @@ def _weekly_meetings(version: SectionVersion, calendar: TermCalendar) -> Iterato
 
 
 @lru_cache(maxsize=1_024)
-def _weeks_with_dates(first: date, weeks: Weeks) -> Sequence[tuple[Weeks, date]]:
-    """Return each of the weeks with its date, on the weekday of `first`, which is in week 1."""
-    return [(week, first + timedelta(weeks=week.bit_length() - 1)) for week in each_week(weeks)]
+def _weeks_with_dates(calendar: TermCalendar, weekday: int, weeks: Weeks) -> Sequence[tuple[Weeks, date]]:
+    """Return each of the weeks with the date of its stored weekday."""
+    return [(week, calendar.date_of(week.bit_length(), weekday)) for week in each_week(weeks)]
 
 
 def _series_for_next_version(
@@ -222,7 +223,10 @@ def _series_events(
     first: date,
     last: date,
 ) -> Iterator[CalendarEvent]:
-    """Yield the series in its usual rooms, one for each weekday that is always elsewhere, and other moved dates."""
+    """Yield the series in its usual rooms, one for each weekday that is always elsewhere, and other moved dates.
+
+    A meeting on an exchanged day gets its own event too, because some applications ignore RDATE.
+    """
     time = None if version.is_all_week else same_time[0].time
     is_open_ended = not weeks_in(version.hours) and version.meetings == Times.of(version.hours)
     dates: defaultdict[tuple[str, Rooms], list[date]] = defaultdict(list)
@@ -231,19 +235,20 @@ def _series_events(
         for day, rooms in meeting.rooms.items():
             if not first <= day <= last:
                 continue
-            if rooms == series.usual_rooms:
+            is_on_its_weekday = time is None or real_weekday(day) == meeting.weekday
+            if is_on_its_weekday and rooms == series.usual_rooms:
                 dates[series.uid, rooms].append(day)
-            elif is_constant:
+            elif is_on_its_weekday and is_constant:
                 dates[f"{series.uid}-{DAYS[meeting.weekday]}", rooms].append(day)
             else:
                 yield CalendarEvent(f"{series.uid}-{_format_compact_date(day)}", day, time, rooms)
     for (uid, rooms), days in dates.items():
         start = min(days)
         end_date = last if is_open_ended else max(days)
-        weekdays = sorted({day.weekday() for day in days})
+        weekdays = sorted(set(map(real_weekday, days)))
         meeting_days = set(days)
         days_between = (start + timedelta(offset) for offset in range((min(end_date, calendar.last) - start).days + 1))
-        excluded_days = [day for day in days_between if day.weekday() in weekdays and day not in meeting_days]
+        excluded_days = [day for day in days_between if real_weekday(day) in weekdays and day not in meeting_days]
         yield CalendarEvent(uid, start, time, rooms, Recurrence(weekdays, end_date, excluded_days))
 
 

@@ -122,7 +122,9 @@ def _events_of_denial(history: RequestHistory, denial: Booking, times: Times) ->
             yield event._replace(uid=f"{name_digest}-{event.day:%Y%m%d}-{start}-{end}")
 
     as_listed = denial.at(denial.number)  # with the meetings that a cancellation or a break has removed since
-    listed_events = events_during(as_listed, ALWAYS, calendar.without_breaks())
+    listed_events = list(events_during(as_listed, ALWAYS, calendar.without_breaks()))
+    if calendar.exchanges:  # the meetings of an exchanged day exist only with its break
+        listed_events += events_during(as_listed, ALWAYS, calendar)
     former = {(event.day, event.time): event for event in listed_events}
     return _ShownEvents(list(events_during(denial, times, calendar)), former)
 

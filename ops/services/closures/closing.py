@@ -62,7 +62,7 @@ def plan_closure(
     covering_closures = []
     has_times = False
     for name, calendar in affected.items():
-        times = calendar.days(first, last) & Times.of(correction.during)
+        times = calendar.days_at(first, last, correction.during)
         if start_minute and now.day in calendar:
             times -= Times((span_on_date(now.day, 0, start_minute, calendar),))
         if not times_within_term(calendar, times):

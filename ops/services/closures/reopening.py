@@ -51,7 +51,7 @@ def plan_reopening(
     builders = []
     met_closures = []
     for name, calendar in calendars.items():
-        if not times_within_term(calendar, calendar.days(first, last) & Times.of(correction.during)):
+        if not times_within_term(calendar, calendar.days_at(first, last, correction.during)):
             continue
         limits = DayRange(None if begins_now else max(first, calendar.first), min(last, calendar.last))
         base = CorrectPlacements("", name, str(role), reason, read_seq=history.seq)
@@ -137,7 +137,7 @@ def _is_open_in_own_term(history: RequestHistory, correction: TermCorrection, to
 def _is_in_scope(closure: RoomClosure, correction: TermCorrection) -> bool:
     calendar = closure.when.calendar
     assert calendar is not None, "only terms with dates share rooms"
-    scope = calendar.days(correction.days.start, correction.days.end) & Times.of(correction.during)
+    scope = calendar.days_at(correction.days.start, correction.days.end, correction.during)
     return closure.when.times.overlaps(scope)
 
 

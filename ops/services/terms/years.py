@@ -23,6 +23,7 @@ from ops.services.terms.term_dates import find_term_calendar
 from ops.services.terms.term_rules import copied_rules, plan_rules_edit, rules_for_year
 from ops.services.terms.time_zone import require_known_zone
 from projections.rooms.domain.catalog import Catalog, CatalogInvalid, Room
+from projections.rooms.domain.real_week import start_of_week
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.term_rules import OPERATORS, TermRules
 from projections.rooms.domain.years import YEAR_LENGTH, last_day_of_year, year_name
@@ -74,7 +75,7 @@ def years_for(history: RequestHistory, config: ClusterConfig, first: date, last:
             return []
         else:
             source_name, source_calendar = source
-            known_start = max((each.first for each in calendars), default=_monday_of(source_calendar.first))
+            known_start = max((each.first for each in calendars), default=start_of_week(source_calendar.first))
             calendar = _new_year_on(history, day, known_start)
             if calendar.last < today:
                 return []
@@ -97,15 +98,11 @@ def _find_source_term(history: RequestHistory, current: str, today: date) -> tup
     return max(published, key=lambda entry: entry[1].first, default=None)
 
 
-def _monday_of(day: date) -> date:
-    return day - timedelta(day.weekday())
-
-
 def _new_year_on(history: RequestHistory, day: date, known_start: date) -> TermCalendar:
     """Return the year that contains `day`, a whole number of years from `known_start`."""
     first = known_start + (day - known_start) // YEAR_LENGTH * YEAR_LENGTH
     # A closed term keeps its name, so the replacement of a year that was closed early must begin in another week.
-    other_start = _monday_of(day)
+    other_start = start_of_week(day)
     while not _is_name_available(history, year_name(first)):
         first = other_start
         other_start -= timedelta(weeks=1)

@@ -4,7 +4,7 @@ import time
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import date, timedelta
-from itertools import chain, groupby, starmap
+from itertools import chain, groupby
 from typing import Final, NamedTuple
 
 from ops.config import time_zone
@@ -17,6 +17,7 @@ from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
 from projections.rooms.domain.name_matching import name_sort_key
+from projections.rooms.domain.real_week import real_weekday, weekday_code
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.timetable import Meeting, meeting_dates, requirements_of, weekly_timetable
 
@@ -86,21 +87,34 @@ class ProgramScheduleCache:
     def _build_schedule(self, group: str, translate: Translations) -> ProgramSchedule | None:
         if not self.is_program(group):
             return None
-        meetings = filter(None, starmap(self._next_occurrence, self._meetings_by_program.get(group, ())))
-        days = _upcoming_days(self._history, meetings, *self._current_date_and_minute, translate)
+        by_day: defaultdict[int | None, list[Meeting]] = defaultdict(list)
+        for term, meeting in self._meetings_by_program.get(group, ()):
+            for days_ahead, upcoming in self._upcoming_meetings(term, meeting):
+                by_day[days_ahead].append(upcoming)
+        days = _upcoming_days(self._history, by_day, self._current_date_and_minute[0], translate)
         return ProgramSchedule(self._term, *_split_visible_and_collapsed(days))
 
-    def _next_occurrence(self, term: str, meeting: Meeting) -> Meeting | None:
-        """Return None if a meeting is not in this room the next time that its hour comes."""
+    def _upcoming_meetings(self, term: str, meeting: Meeting) -> Iterator[tuple[int | None, Meeting]]:
+        """Yield the number of days until each time that a meeting is in this room within the next seven days.
+
+        The number is None for a room that is held all week. An exchanged day can bring a meeting a second time.
+        """
+        if meeting.day is None:
+            if term in self._terms_by_day[0]:
+                yield None, meeting
+            return
         dated_times = meeting_dates(self._history, meeting)
+        dates = {occurrence.day for occurrence in dated_times.occurrences()}
         today, minute = self._current_date_and_minute
-        days_ahead = _days_until_meeting(meeting, today, minute)
-        if term not in self._terms_by_day[days_ahead or 0]:
-            return None
-        if dated_times.calendar is None or days_ahead is None:
-            return meeting
-        takes_place = today + timedelta(days_ahead) in {occurrence.day for occurrence in dated_times.occurrences()}
-        return meeting._replace(weeks=0) if takes_place else None
+        first = 1 if meeting.end <= minute else 0
+        for days_ahead in range(first, first + len(DAYS)):
+            day = today + timedelta(days_ahead)
+            if term not in self._terms_by_day[days_ahead]:
+                continue
+            if day in dates:
+                yield days_ahead, meeting._replace(weeks=0)
+            elif dated_times.calendar is None and real_weekday(day) == meeting.day:
+                yield days_ahead, meeting
 
     def _refresh_if_stale(self) -> None:
         moment = time_zone.now()
@@ -135,16 +149,13 @@ class ProgramScheduleCache:
 
 
 def _upcoming_days(
-    history: RequestHistory, meetings: Iterable[Meeting], today: date, minute: int, translate: Translations
+    history: RequestHistory, by_day: Mapping[int | None, Sequence[Meeting]], today: date, translate: Translations
 ) -> Iterator[ScheduleDay]:
-    """Yield a schedule for the next seven days, starting today at `minute` (minutes since midnight).
+    """Yield a schedule for the next seven days, from the meetings by the number of days until them.
 
     Rooms held all week are listed after today's remaining classes. Classes that have already ended today come last, as
     next week's.
     """
-    by_day: defaultdict[int | None, list[Meeting]] = defaultdict(list)
-    for meeting in meetings:
-        by_day[_days_until_meeting(meeting, today, minute)].append(meeting)
     for days_ahead in (0, None, *range(1, len(DAYS) + 1)):
         if days_ahead in by_day:
             yield ScheduleDay(
@@ -152,18 +163,12 @@ def _upcoming_days(
             )
 
 
-def _days_until_meeting(meeting: Meeting, today: date, minute: int) -> int | None:
-    """Return the number of days until a weekly meeting, or None for a room that is held all week."""
-    days_ahead = None if meeting.day is None else (meeting.day - today.weekday()) % len(DAYS)
-    return len(DAYS) if days_ahead == 0 and meeting.end <= minute else days_ahead
-
-
 def _day_heading(today: date, days_ahead: int | None, translate: Translations) -> str:
     """Return a day's heading, such as `Today, Monday 4` or `Monday 11`."""
     if days_ahead is None:
         return translate("chat.rooms.all_week")
     meeting_day = today + timedelta(days_ahead)
-    day = f"{translate.table('days')[DAYS[meeting_day.weekday()]]} {meeting_day.day}"
+    day = f"{translate.table('days')[weekday_code(meeting_day)]} {meeting_day.day}"
     return day.capitalize() if days_ahead else translate("chat.rooms.today", day=day)
 
 

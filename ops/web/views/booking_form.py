@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import date, timedelta
-from itertools import combinations
+from itertools import combinations, product
 from typing import Final
 
 from es.name_validation import clean_text, find_name_error
@@ -27,6 +27,7 @@ from ops.web.views.date_fields import (
     parse_time_range,
 )
 from ops.web.views.links import format_time_input
+from ops.web.views.repetitions import REPETITIONS, WEEKLY, repeat_days, usual_dates
 from ops.web.views.room_choice import (
     free_until,
     room_problems,
@@ -38,9 +39,10 @@ from ops.web.views.selected_meeting import has_ended
 from ops.web.views.taken_dates_choice import KEEP, SKIP, TakenDatesChoice
 from projections.rooms.domain.catalog import SEATS_MAX, Room
 from projections.rooms.domain.limits import DATES_MAX, LABELS_ASKED_MAX
-from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, sorted_hours
+from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, SLOTS_A_DAY, sorted_hours
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.periods import NEVER, Times, union
+from projections.rooms.domain.real_week import start_of_week
 from projections.rooms.domain.requested_dates import resolve_dates, span_on_date
 from projections.rooms.domain.requirements import CLASS_BOOKING, REPLACED_MEETING, Requirements, parse_replaced_meeting
 from projections.rooms.domain.series import Series
@@ -58,11 +60,6 @@ FIELDS: Final = (
 """`clase_de` is the number of the class that a booking is for; staff see it as its label in `clase`. `recupera` is the
 cancelled meeting that the booking replaces."""
 
-WEEKLY, BIWEEKLY, WORKDAYS = "semanal", "quincenal", "laborables"
-REPETITIONS: Final = WEEKLY, BIWEEKLY, WORKDAYS
-"""The values of the field `repetir`, which is empty for a single meeting."""
-
-_SATURDAY: Final = 5
 _SHORTEST_MINUTES: Final = 30
 _SUGGESTED_STARTS: Final = range(7 * 60, 21 * 60 + 1, 15)
 
@@ -119,7 +116,7 @@ class BookingForm:
         self._fields = BookingFields()
         self._days = DayRange()
         self._is_in_break = False
-        self._days_skipped_for_breaks: list[date] = []
+        self._skipped_days: Sequence[date] = ()
         self._omitted_days: list[date] = []
         self._class = self._find_class(classes)
         self._validate_text_fields()
@@ -308,11 +305,17 @@ class BookingForm:
         first_day = self.meetings[0].day
         if first_day < today():
             notes.append(translate("book.past", day=date_in_words(first_day, translate)))
-        return notes + describe_breaks(self.meetings, self.calendar, translate)
+        notes += describe_breaks(self.meetings, self.calendar, translate)
+        days = {meeting.day for meeting in self.meetings}
+        for day in sorted(filter(self.calendar.has_other_weekdays_classes, days.union(self._skipped_days))):
+            weekday = translate(f"days.{DAYS[self.calendar.stored_weekday(day)]}")
+            key = "book.exchanged_day" if day in days else "book.skips_exchanged_day"
+            notes.append(translate(key, day=date_in_words(day, translate, weekday=True), weekday=weekday))
+        return notes
 
     def skipped_dates(self) -> str:
         """List the dates that a repetition leaves out because they are in a break."""
-        days = [date_in_words(day, self._translate) for day in self._days_skipped_for_breaks]
+        days = [date_in_words(day, self._translate) for day in self._skipped_days if self.calendar.break_on(day)]
         return join_with_and(days, self._translate) if days else ""
 
     def omitted_dates(self) -> str:
@@ -418,17 +421,15 @@ class BookingForm:
         if last < first:
             dates = with_dates_in_words({"first": first, "last": last}, translate)
             raise InvalidField("ultimo", translate("single_date.reversed", **dates))
-        days = _expand_repetition_dates(first, last, repetition)
-        self._days_skipped_for_breaks = [day for day in days if calendar.break_on(day)]
-        class_days = [day for day in days if not calendar.break_on(day)]
+        class_days, self._skipped_days, weekdays = repeat_days(first, last, repetition, calendar)
         omitted = values["omitir"].split(",")
         self._omitted_days = [day for day in class_days if str(day) in omitted]
         class_days = [day for day in class_days if str(day) not in omitted]
         if not class_days:
             raise InvalidField("fecha", translate("book.wrong.no_meeting"))
-        if repetition == BIWEEKLY or self._omitted_days or len(class_days) == 1:
+        if not weekdays or self._omitted_days or len(class_days) == 1:
             return BookingFields(dates=tuple((str(day), start, end) for day in class_days)), DayRange()
-        midnights = {day.weekday() * SLOTS_A_DAY for day in days}
+        midnights = [weekday * SLOTS_A_DAY for weekday in weekdays]
         hours = sorted_hours((slot + start // SLOT_MINUTES, slot + end // SLOT_MINUTES) for slot in midnights)
         return BookingFields(hours=hours), DayRange(first, last)
 
@@ -456,10 +457,12 @@ def form_values_of(booking: Booking) -> dict[str, str]:
         return values
     first, start, end = meetings[0]
     values |= {"fecha": str(first), "desde": format_time_input(start), "hasta": format_time_input(end)}
-    for repetition in REPETITIONS if len(meetings) > 1 else ():
-        days = _expand_repetition_dates(first, meetings[-1].day, repetition)
-        if list(meetings) == [(day, start, end) for day in days if not calendar.break_on(day)]:
-            return values | {"repetir": repetition, "ultimo": str(meetings[-1].day)}
+    # Mondays that begin on a Tuesday with Monday's classes repeat from the Monday before it.
+    first_days = first, start_of_week(first, calendar.stored_weekday(first))
+    for first_day, repetition in product(first_days, REPETITIONS) if len(meetings) > 1 else ():
+        days = repeat_days(first_day, meetings[-1].day, repetition, calendar).days
+        if first_day in calendar and list(meetings) == [(day, start, end) for day in days]:
+            return values | {"fecha": str(first_day), "repetir": repetition, "ultimo": str(meetings[-1].day)}
     return values
 
 
@@ -481,9 +484,12 @@ def form_values_of_continuation(booking: Booking) -> dict[str, str] | None:
     meetings = _meetings_to_repeat(booking)
     if booking.calendar is None or not booking.hours or not meetings:
         return None
-    repetition = form_values_of(booking).get("repetir", "")
+    values = form_values_of(booking)
+    repetition = values.get("repetir", "")
     last = meetings[-1]
-    following_days = _expand_repetition_dates(last.day, last.day + timedelta(weeks=2), repetition or WEEKLY)
+    # The last meeting may be on an exchanged day, so a repetition counts from its first.
+    first_day = date.fromisoformat(values["fecha"]) if repetition else last.day
+    following_days = usual_dates(first_day, last.day + timedelta(weeks=2), repetition or WEEKLY)
     next_day = next(day for day in following_days if day > last.day)
     return form_values_of_meeting(booking, last._replace(day=next_day)) | {"repetir": repetition}
 
@@ -505,9 +511,3 @@ def _last_room_ids(booking: Booking) -> list[str]:
         return list(booking.proposed_room_ids)
     last_meeting = Times((span_on_date(*meetings[-1], booking.calendar),))
     return [booking.term.catalog.ids[room] for room, times, _ in booking.placements if times.overlaps(last_meeting)]
-
-
-def _expand_repetition_dates(first: date, last: date, repetition: str) -> list[date]:
-    step = {WORKDAYS: 1, WEEKLY: 7, BIWEEKLY: 14}[repetition]
-    days = [first + timedelta(offset) for offset in range(0, (last - first).days + 1, step)]
-    return [day for day in days if day.weekday() < _SATURDAY] if repetition == WORKDAYS else days

@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, meetings
 from projections.rooms.domain.moment import Moment
+from projections.rooms.domain.real_week import real_weekday
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import Break, TermCalendar
@@ -34,12 +35,14 @@ class BookingLimits(NamedTuple):
     now: datetime
     gaps: Sequence[Gap] | None = None
     """In a year, the only dates that the role can book. None for a term, and for operators."""
+    calendar: TermCalendar | None = None
 
     @classmethod
     def of(cls, history: RequestHistory, term: str, role: str, now: datetime) -> BookingLimits:
         is_limited_to_gaps = role != OPERATOR_ROLE and is_year(history, term)
         gaps = gaps_between_terms(history, now.date()) if is_limited_to_gaps else None
-        return cls(history.rules(term), role, now, gaps)
+        calendar = history.terms[term].calendar_at(history.seq) if term in history.terms else None
+        return cls(history.rules(term), role, now, gaps, calendar)
 
     @property
     def is_for_requester(self) -> bool:
@@ -82,6 +85,10 @@ class BookingLimits(NamedTuple):
     def _may_request(self, room: Room) -> bool:
         return not self.is_for_requester or (self.rules is not None and self.rules.may_request(room))
 
+    def opening_times_on(self, day: date) -> list[tuple[int, int]]:
+        """Return a date's opening hours. An exchanged day has those of the weekday whose classes meet on it."""
+        return self.opening_times(self.calendar.stored_weekday(day) if self.calendar else real_weekday(day))
+
     def opening_times(self, weekday: int) -> list[tuple[int, int]]:
         if self.rules is None or not self.rules.hours:
             return [(0, DAY_MINUTES)]
@@ -102,7 +109,7 @@ class BookingLimits(NamedTuple):
         if not self._may_request(room) or 0 < days_ahead < (day - self.now.date()).days:
             return [(0, DAY_MINUTES)]
         times, closed_since = [], 0
-        for start, end in [*self.opening_times(day.weekday()), (DAY_MINUTES, DAY_MINUTES)]:
+        for start, end in [*self.opening_times_on(day), (DAY_MINUTES, DAY_MINUTES)]:
             times.append((closed_since, start))
             closed_since = end
         if self.is_for_requester:
@@ -125,12 +132,12 @@ class BookingLimits(NamedTuple):
         for hours in range(7 * 24):
             start = first + timedelta(hours=hours)
             minute = 60 * start.hour
-            if any(opens <= minute <= closes - 60 for opens, closes in self._usual_times(start.weekday())):
+            if any(opens <= minute <= closes - 60 for opens, closes in self._usual_times(start.date())):
                 return start
         return first
 
-    def _usual_times(self, weekday: int) -> list[tuple[int, int]]:
-        return self.opening_times(weekday) if self.rules and self.rules.hours else [(8 * 60, 21 * 60)]
+    def _usual_times(self, day: date) -> list[tuple[int, int]]:
+        return self.opening_times_on(day) if self.rules and self.rules.hours else [(8 * 60, 21 * 60)]
 
 
 def terms_being_prepared(history: RequestHistory) -> set[str]:

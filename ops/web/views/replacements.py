@@ -1,6 +1,5 @@
 """A lecturer's replacement for a cancelled meeting: its proposed time, its form, and whether it has been requested."""
 
-from calendar import FRIDAY
 from collections.abc import Iterator, Sequence
 from datetime import date, timedelta
 from typing import Final
@@ -11,6 +10,7 @@ from ops.text.translations import Translations
 from ops.web.views.booking_limits import BookingLimits
 from ops.web.views.links import BOOKING_PATH, format_time_input, url_with_query
 from projections.rooms.domain.periods import Times
+from projections.rooms.domain.real_week import is_weekend
 from projections.rooms.domain.requirements import Requirements, dated_span_text
 from projections.rooms.domain.series import Series, dated_span_of
 from projections.rooms.domain.term_calendar import Occurrence
@@ -131,7 +131,7 @@ def _propose_time(
 
 def _working_days_after(day: date) -> list[date]:
     days = (day + timedelta(offset) for offset in range(1, _SEARCHED_DAYS + 1))
-    return [each for each in days if each.weekday() <= FRIDAY]
+    return [each for each in days if not is_weekend(each)]
 
 
 def _overlap(first: Occurrence, second: Occurrence) -> bool:

@@ -19,8 +19,9 @@ from ops.web.views.booking_limits import BookingLimits
 from ops.web.views.links import PROGRAM, ROOM, booking_url, meeting_url, request_url, url_with_query
 from ops.web.views.word_search import matches_all_words
 from projections.rooms.domain.catalog import Room
-from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
+from projections.rooms.domain.meeting_times import SLOT_MINUTES
 from projections.rooms.domain.name_matching import search_key
+from projections.rooms.domain.real_week import weekday_code
 from projections.rooms.domain.section_titles import further_sections_with_titles
 from projections.rooms.domain.term_rules import FACULTY_ROLE
 from projections.rooms.history.columns import RELEASED
@@ -328,7 +329,7 @@ class BlockBuilder:
         time = f"{start // 60}:{start % 60:02}"
         if day == meeting.day:
             return time
-        return f"{self.translate.table('short_days')[DAYS[day.weekday()]]} {day.day}, {time}"
+        return f"{self.translate.table('short_days')[weekday_code(day)]} {day.day}, {time}"
 
     def _is_own(self, meeting: ScheduledMeeting) -> bool:
         return self.audience.owns(meeting) or self.audience.owner in meeting.requirements.instructors

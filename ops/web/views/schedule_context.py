@@ -17,6 +17,7 @@ from ops.web.views.room_map import RoomMapBuilder
 from ops.web.views.schedule_blocks import Audience, BlockBuilder
 from ops.web.views.visible_terms import VisibleTerms, term_for_page
 from ops.web.views.week_grid import grid_extent_for
+from projections.rooms.domain.real_week import next_weekday, real_weekday, start_of_week
 from projections.rooms.domain.term_calendar import YEARS, InvalidDates, TermCalendar, parse_date
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_schedule import DatedSchedule
@@ -64,8 +65,8 @@ class ScheduleContext(NamedTuple):
 
     def week_of(self, day: date) -> tuple[date, ...]:
         """Return the dates of the week that contains a day."""
-        first_weekday = 0 if self.calendar is None else self.calendar.week_one_start.weekday()
-        first = day - timedelta((day.weekday() - first_weekday) % 7)
+        first_weekday = 0 if self.calendar is None else real_weekday(self.calendar.week_one_start)
+        first = start_of_week(day, first_weekday)
         return tuple(first + timedelta(offset) for offset in range(7))
 
     def builder_on(self, day: date, room: str = "") -> BlockBuilder:
@@ -132,7 +133,7 @@ def schedule_context(
         calendar = map_builder.calendar(term)
         day = nearest_day(calendar, terms.now.date()) if chosen_term else terms.default_day
         if weekday is not None:
-            day = _next_weekday(day, weekday, calendar)
+            day = _weekday_in_term(day, weekday, calendar)
     builder = terms.builder_on(day, term)
     is_term_needed = term == chosen_term and not term == terms.implied_by(day) == terms.default_term
     meetings_extent = map_builder.grid_extent(term, with_held=not audience.is_visitor)
@@ -141,9 +142,9 @@ def schedule_context(
     return ScheduleContext(day, term, terms, builder, extent, term if is_term_needed else "", has_map)
 
 
-def _next_weekday(first: date, weekday: int, calendar: TermCalendar | None) -> date:
+def _weekday_in_term(first: date, weekday: int, calendar: TermCalendar | None) -> date:
     """Return the first such weekday from `first` on or, in the last days of a term, the one before."""
-    day = first + timedelta((weekday - first.weekday()) % 7)
+    day = next_weekday(first, weekday)
     if calendar is not None and first <= calendar.last < day:
         return day - timedelta(weeks=1)
     return day

@@ -8,12 +8,13 @@ from ops.config.time_zone import today
 from ops.text.dates import dates_in_words
 from ops.text.meeting_times import time_range_in_words, weeks_in_words
 from ops.text.translations import Translations
-from ops.web.views.booking_form import WEEKLY
 from ops.web.views.links import booking_url, url_with_query
+from ops.web.views.repetitions import WEEKLY
 from projections.rooms.domain.catalog import LAB, Room
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import ALL_WEEKS, DAYS, SLOT_MINUTES, SLOTS_A_DAY
 from projections.rooms.domain.periods import Times
+from projections.rooms.domain.real_week import next_weekday
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.queries.placements import RoomClosure
 from projections.rooms.queries.timetable import Meeting, TimetableExtent
@@ -89,8 +90,9 @@ def weekly_request_url(
     if calendar is None:
         times = f"{translate.table('short_days')[DAYS[weekday]]} {time_range_in_words(start, end)}"
         return request_url(term, room, times)
-    first_day = max(today(), calendar.first)
-    first_day += timedelta((weekday - first_day.weekday()) % 7)
+    first_day = next_weekday(max(today(), calendar.first), weekday)
+    if calendar.has_other_weekdays_classes(first_day):
+        first_day += timedelta(weeks=1)  # the column does not show that day's classes
     return booking_url(term=term, room=room.id, day=first_day, start=start, end=end) + f"&repetir={WEEKLY}"
 
 

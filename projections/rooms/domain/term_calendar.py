@@ -31,6 +31,7 @@ from projections.rooms.domain.meeting_times import (
     each_week,
     is_weekly,
     meetings,
+    sorted_hours,
 )
 from projections.rooms.domain.periods import ALWAYS, Period, Times
 
@@ -233,6 +234,9 @@ class TermCalendar:
                 return holiday
         return day
 
+    def is_exchanged(self, day: date) -> bool:
+        return self.exchanged_date(day) != day
+
     def without_breaks(self) -> TermCalendar:
         """Return the calendar without breaks, and therefore without exchanges: stored times may get other dates."""
         return TermCalendar(self.first, self.last) if self.breaks else self
@@ -249,6 +253,26 @@ class TermCalendar:
         """Return the break on a date if its classes do meet on another date."""
         made_up = self.break_made_up_on(self.exchanged_date(day))
         return made_up if made_up is not None and made_up.first == day else None
+
+    def has_other_weekdays_classes(self, day: date) -> bool:
+        return self.break_made_up_on(day) is not None and self.stored_weekday(day) != day.weekday()
+
+    def stored_hours(self, hours: Hours, first: date | None, last: date | None) -> Hours:
+        """Return the stored form of weekly hours that a user gave for some dates.
+
+        For a single date, its own weekday means that date, whichever classes meet on it.
+        """
+        if first is None or first != last:
+            return hours
+        offset = (self.stored_weekday(first) - first.weekday()) * SLOTS_A_DAY
+        own_meetings = [(start, end) for start, end in meetings(hours) if start // SLOTS_A_DAY == first.weekday()]
+        if not offset or not own_meetings:
+            return hours
+        return sorted_hours((start + offset, end + offset) for start, end in own_meetings)
+
+    def days_at(self, first: date | None, last: date | None, hours: Hours) -> Times:
+        """Like `days`, but only at the weekly hours that a user gave, if any."""
+        return self.days(first, last) & Times.of(self.stored_hours(hours, first, last))
 
     def times(self, first: date, last: date, hours: Hours = ()) -> Times:
         """Return the times from `first` to `last` inclusive, optionally only at some weekly hours.

@@ -33,6 +33,7 @@ from ops.text.timeline import LifecycleStep, describe_lifecycle_steps
 from ops.text.translations import get_translations
 from ops.text.why_not import explain_why_not
 from projections.rooms.domain.dated_times import RoomPlacement
+from projections.rooms.domain.displayed_times import displayed_times
 from projections.rooms.domain.meeting_times import has_weeks_per_meeting, hour_texts, week_texts, weeks_in
 from projections.rooms.domain.requirements import FLAT_FIELDS, Requirements
 from projections.rooms.history.booking import Booking
@@ -220,7 +221,7 @@ def _describe_bookings(history: RequestHistory, term_of_booking: Mapping[BookedT
             times_text = (
                 f"({meetings_in_words(booking.when, translate)})"
                 if is_limited
-                else hours_as_phrase(booking.when.hours, translate)
+                else hours_as_phrase(displayed_times(booking.when.hours, booking.when.calendar), translate)
             )
             description = f"{printable_text(occupant.name)} {times_text}"
         else:
@@ -373,7 +374,8 @@ def _print_shortfall(explanation: ExplainedRequest) -> None:
     for other in explanation.earlier_requests:
         if other.number in shortfall.competitors:
             requested_text = room_counts_in_words(translate, other.asked_classrooms, other.asked_labs)
-            times_text = f" {hours_as_phrase(other.hours, translate)}" if other.hours else ""
+            hours = displayed_times(other.hours, explanation.schedule.when.calendar)
+            times_text = f" {hours_as_phrase(hours, translate)}" if hours else ""
             echo(
                 f"  {format_timestamp(other.decided.ts_us)}  {printable_text(other.display_label)}: "
                 f"{requested_text}{times_text}, {other.result}"

@@ -28,7 +28,7 @@ from ops.services.bookings.placement_fields import (
     with_displayed_name,
 )
 from ops.services.listings import require_term, viewed_day
-from ops.text.dates import date_limits_in_words, weekly_hours
+from ops.text.dates import date_limits_in_words, displayed_weekly_hours
 from ops.text.output_formats import CSV, JSON, TABLE, XLSX
 from ops.text.placements import closure_in_words, room_use_in_words
 from ops.text.translations import get_translations
@@ -246,7 +246,7 @@ def _occupant_fields(history: RequestHistory, times: BookedTimes, output: str) -
         "program": booking.program,
         "transaction": booking.transaction_id,
         "group": booking.requirements.group,
-        "hours": hour_texts(weekly_hours(times.when)),
+        "hours": hour_texts(displayed_weekly_hours(times.when)),
         "display_name": booking.name,
         **non_empty_fields(
             also=booking.requirements.also,

@@ -39,6 +39,7 @@ from ops.web.sessions import current_user, signed_in_user
 from ops.web.views.downloads import table_download_response
 from ops.web.views.faculty_order import ordered_faculties
 from ops.web.views.room_map import MapBuilding, RoomMap, RoomMapBuilder, group_rooms_by_building
+from projections.rooms.domain.displayed_times import displayed_times
 from projections.rooms.domain.room_differences import RoomDifference
 from projections.rooms.events import TermRelisted
 from projections.rooms.history.store import RequestHistory
@@ -140,7 +141,8 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: L
         rows = []
         for revision in revisions_at(follower.history, seq):
             booking = follower.history.booking_by_number(revision.request)
-            section = booking.program, revision.after.group, hours_in_words(revision.after.times, translate)
+            times = displayed_times(revision.after.times, booking.calendar)
+            section = booking.program, revision.after.group, hours_in_words(times, translate)
             for room, destination, dated_times in revision.moves:
                 dates = dates_in_words(dated_times, translate)
                 rows.append((*section, booking.faculty, room, destination or "", dates, booking.name))

@@ -35,7 +35,7 @@ from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user, is_requester, signed_in_user
 from ops.web.views.booking_drafts import discard_draft, form_url, read_draft, redirect_to_form
-from ops.web.views.booking_form import FIELDS, REPETITIONS, BookingForm
+from ops.web.views.booking_form import FIELDS, BookingForm
 from ops.web.views.booking_limits import BookingLimits
 from ops.web.views.booking_refusals import FIRST_ID, values_after_refusal, values_after_reuse
 from ops.web.views.booking_term import FormTerm, FormTermChooser
@@ -43,12 +43,13 @@ from ops.web.views.date_fields import DAY_MINUTES, parse_date_or_none, parse_min
 from ops.web.views.faculty_order import ordered_faculties
 from ops.web.views.links import BOOKING_PATH, day_url, format_time_input, meeting_url, request_url, url_with_query
 from ops.web.views.localization import refusal_detail
+from ops.web.views.repetitions import REPETITIONS
 from ops.web.views.replacements import own_clashes_in_words
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.commands import ACCEPTED, NOT_FREE, UNAVAILABLE, Proposal
 from projections.rooms.domain.catalog import LAB, Catalog
-from projections.rooms.domain.meeting_times import DAYS
 from projections.rooms.domain.name_matching import distinct_names
+from projections.rooms.domain.real_week import weekday_code
 from projections.rooms.domain.requirements import CLASS_BOOKING, parse_booking_number
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.years import first_day_in_name
@@ -405,7 +406,7 @@ def _room_count_form_url(values: Mapping[str, str], term: str, catalog: Catalog)
     fields = {
         "periodo": term,
         "laboratorios" if is_lab else "salones": "1" if values["aula"] else "",
-        "cuando": f"{DAYS[day.weekday()]} {start}-{end}" if day and start and end else "",
+        "cuando": f"{weekday_code(day)} {start}-{end}" if day and start and end else "",
         "puestos": values["personas"],
         "necesita": ", ".join(filter(None, (values["aula"], values["necesita"]))),
     }

@@ -31,6 +31,7 @@ from ops.web.views.localization import refusal_in_words
 from ops.web.views.selected_meeting import LATER, SCOPE_FIELD, require_booking_from_url, selected_meeting
 from ops.web.views.time_input import parse_hours_input
 from projections.rooms.commands import CorrectPlacements
+from projections.rooms.domain.displayed_times import displayed_span
 from projections.rooms.domain.instructor_accounts import InvalidAccounts, parse_accounts
 from projections.rooms.domain.instructors import instructors_of
 from projections.rooms.domain.limits import ACCOUNTS_MAX
@@ -119,7 +120,8 @@ def _values_for_meeting(request: Request, follower: LogFollower, booking: Bookin
         return values
     values[LAST] = str(day)
     if sum(meeting.day == day for meeting in selected.editor.meetings) > 1:
-        values[HOURS] = hours_in_words(span_on_date(*selected.meeting, booking.calendar)[:2], translations_for(request))
+        span = displayed_span(span_on_date(*selected.meeting, booking.calendar), booking.calendar)
+        values[HOURS] = hours_in_words(span[:2], translations_for(request))
     return values
 
 

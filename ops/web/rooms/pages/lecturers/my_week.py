@@ -30,6 +30,7 @@ from ops.web.views.own_bookings import state_key, summarize_request
 from ops.web.views.paging import select_page
 from ops.web.views.personal_week import PersonalWeek
 from projections.rooms.directory.grants import PERSON
+from projections.rooms.domain.real_week import start_of_week
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.personal_bookings import personal_bookings
@@ -58,7 +59,7 @@ def build_routes(history: RequestHistory) -> Sequence[PageRoute]:
         day = parse_date_or_none(params.get("fecha") or str(today()))
         if day is None or not 1900 <= day.year <= 2999:
             raise HTTPException(400, translate("calendar.wrong_years"))
-        monday = day - timedelta(day.weekday())
+        monday = start_of_week(day)
         week = PersonalWeek(history, _require_account(request), monday, translate)
         page = select_page(week.bookings, params.get("pagina", ""), PAGE_ROWS)
         by_term = groupby(page.rows, lambda booking: term_label(booking.term.name, translate))

@@ -33,6 +33,7 @@ from ops.web.views.schedule_context import ScheduleContext, schedule_context
 from ops.web.views.timetable_address import is_own_timetable, requested_subject, timetable_fields
 from ops.web.views.versioned_cache import NO_CACHE, VersionedCache
 from projections.rooms.domain.catalog import Room
+from projections.rooms.domain.real_week import real_weekday
 from projections.rooms.history.columns import CLOSED, CONFIRMED, HELD
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_schedule import RoomDay
@@ -244,9 +245,9 @@ def _build_class_columns(classes: ClassWeek) -> tuple[range, list[DayColumn]]:
 def _is_always_shown(context: ScheduleContext, day: date) -> bool:
     """Return whether a day gets a column even without meetings: a teaching day, or the one that was chosen."""
     calendar = context.builder_on(day).schedule.calendar
-    if calendar is not None and calendar.exchanged_date(day) != day:
+    if calendar is not None and calendar.is_exchanged(day):
         return True
-    return day.weekday() < context.extent.days or day == context.day != context.today
+    return real_weekday(day) < context.extent.days or day == context.day != context.today
 
 
 def _build_day_column(builder: BlockBuilder, day: date, blocks: Sequence[Block]) -> DayColumn:

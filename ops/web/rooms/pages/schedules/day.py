@@ -180,7 +180,7 @@ def _search_rooms(
 
 def _closing_time(context: ScheduleContext, start: int, end: int) -> int | None:
     """Return the end of the opening hours that contain an interval, or None if there are none."""
-    opening_times = context.builder.limits.opening_times(context.day.weekday())
+    opening_times = context.builder.limits.opening_times_on(context.day)
     return next((closes for opens, closes in opening_times if opens <= start and end <= closes), None)
 
 

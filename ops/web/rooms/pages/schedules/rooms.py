@@ -12,7 +12,7 @@ from starlette.responses import Response
 from es.name_validation import fold_for_search
 from nodes.config.cluster import ClusterConfig
 from ops.config import time_zone
-from ops.text.dates import date_limits_in_words, meetings_in_words, weekly_hours
+from ops.text.dates import date_limits_in_words, displayed_weekly_hours, meetings_in_words
 from ops.text.former_names import rename_in_words
 from ops.text.meeting_times import duration_in_words, hours_in_words, prevent_line_breaks
 from ops.text.placements import closure_in_words, closures_in_words
@@ -356,7 +356,7 @@ def _weekly_use(times: Sequence[DatedTimes]) -> tuple[int, int]:
     """Return the number of bookings in a usual week, and the minutes that they occupy."""
     regular = [dated_times for dated_times in times if not _has_only_few_dates(dated_times)] or times
     return len(regular), SLOT_MINUTES * len(
-        {slot for dated_times in regular for slot in slots(weekly_hours(dated_times))}
+        {slot for dated_times in regular for slot in slots(displayed_weekly_hours(dated_times))}
     )
 
 
@@ -384,7 +384,7 @@ def _describe_hours_and_dates(dated_times: DatedTimes, translate: Translations) 
     """Describe a booking's weekly hours and its dates. In a term without dates, the hours include any weeks."""
     if dated_times.calendar is None:
         return meetings_in_words(dated_times, translate), ""
-    return hours_in_words(weekly_hours(dated_times), translate), date_limits_in_words(dated_times, translate)
+    return hours_in_words(displayed_weekly_hours(dated_times), translate), date_limits_in_words(dated_times, translate)
 
 
 def _has_only_few_dates(dated_times: DatedTimes) -> bool:

@@ -58,6 +58,7 @@ from ops.web.views.week_grid import (
 from projections.rooms.domain.catalog import positions_in
 from projections.rooms.domain.limits import EXAM_WEEKS_MAX
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
+from projections.rooms.domain.real_week import real_weekday
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.request_schedules import BookedTimes
 from projections.rooms.queries.room_lookup import find_name_in_term
@@ -143,7 +144,8 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
         if not (meetings if kind == PROGRAM else cells):
             raise HTTPException(404, translate("week.none_such", name=name))
         extent = grid_extent_for(map_builder.grid_extent(room_map.term))
-        today = now.weekday()
+        made_up = room_map.calendar.break_made_up_on(now.date()) if room_map.calendar else None
+        today = real_weekday(made_up.first if made_up else now.date())
         bookings = (
             map_builder.bookings(room_map, {meeting.room.id for meeting in meetings}) if room_map.calendar else {}
         )

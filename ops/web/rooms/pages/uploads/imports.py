@@ -2,7 +2,7 @@
 
 import logging
 import threading
-from calendar import SATURDAY
+from calendar import MONDAY
 from collections.abc import Sequence
 from datetime import timedelta
 from functools import partial
@@ -63,6 +63,7 @@ from ops.web.views.localization import import_error_in_words
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.periods import Times, union
+from projections.rooms.domain.real_week import is_weekend, next_weekday
 from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.queries.import_summaries import was_undone
 from projections.rooms.queries.overview import nearest_day
@@ -349,8 +350,8 @@ class _ImportPages:
             if meetings := DatedTimes(times, (), calendar).occurrences():
                 return day_url(term, meetings[0].day)
         day = nearest_day(calendar, today())
-        if day.weekday() >= SATURDAY:
-            monday = day + timedelta(7 - day.weekday())
+        if is_weekend(day):
+            monday = next_weekday(day, MONDAY)
             friday = monday - timedelta(3)
             day = monday if calendar is None or monday in calendar else nearest_day(calendar, friday)
         return day_url(term, day)

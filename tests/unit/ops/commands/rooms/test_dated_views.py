@@ -191,5 +191,5 @@ def test_the_chat_schedule_has_the_rooms_of_the_next_seven_days(campus, today, r
     cache = ProgramScheduleCache(SimpleNamespace(history=campus.history), SimpleNamespace(default_term=TERM), ())
     cache._current_date_and_minute, cache._terms_by_day = (today, 0), [[TERM]] * 8
     timetable = weekly_timetable(campus.history, TERM, program="Algebra")
-    meetings = filter(None, (cache._next_occurrence(TERM, meeting) for meeting in timetable))
+    meetings = [meeting for weekly in timetable for _, meeting in cache._upcoming_meetings(TERM, weekly)]
     assert Counter(meeting.room.id for meeting in meetings) == rooms
