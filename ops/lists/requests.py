@@ -157,7 +157,7 @@ def _read_source(
         problems=problems.all(),
         skipped_rows=[row._replace(former_keys=former_keys.get(table.source_rows(row.row)[0], ())) for row in left_out],
         roles_to_keep=roles_to_keep(whole_table),
-        line_times=_find_line_times(table, sections, times_parser, weeks_parser),
+        line_times=_find_line_times(table, sections, weeks_parser),
         file_sha256=source.sha256,
         ignored_rooms=options.ignored_rooms,
         unknown_faculties=row_parser.unknown_faculties,
@@ -229,12 +229,13 @@ def _find_roomless_sections(
 
 
 def _find_line_times(
-    table: DetectedTable, sections: Sequence[ImportedSection], times_parser: RowTimesParser, weeks: RowWeeksParser
+    table: DetectedTable, sections: Sequence[ImportedSection], weeks: RowWeeksParser
 ) -> dict[SourceRow, Hours]:
     line_times = {}
     for section in sections:
         for row in section.rows if len(section.rows) > 1 else ():
-            own = Requirements(hours=times_parser.hours(row), weeks=weeks.schedule(row).weeks)
+            schedule = weeks.schedule(row)
+            own = Requirements(hours=schedule.hours, weeks=schedule.weeks)
             if (own.hours, own.weeks) != section.weekly_times:
                 line_times.update(dict.fromkeys(table.source_rows(row), own.times))
     return line_times

@@ -57,11 +57,11 @@ class AccountsReader:
         has_same_hours = len({schedule.hours for schedule in schedules}) == 1
         has_same_days = len({(schedule.weeks, schedule.first, schedule.last) for schedule in schedules}) == 1
         parts = []
-        for row, (hours, weeks, first, last) in zip(rows, schedules, strict=True):
+        for row, schedule in zip(rows, schedules, strict=True):
             # What all rows share stays open, so that it may change without a change of instructors.
-            times = Times.of(Period(() if has_same_hours else hours, 0 if has_same_days else weeks).times)
-            if calendar is not None and not has_same_days and Times.of(hours).overlaps(calendar.days(first, last)):
-                times &= calendar.days(first, last)
+            times = ALWAYS if has_same_hours else Times.of(schedule.hours)
+            if not has_same_days:
+                times &= schedule.days(calendar) if calendar else Times.of(Period(weeks=schedule.weeks).times)
             # Rows that overlap were joined into one meeting.
             times |= whole_meetings(section.times, times)
             parts.append(([cell_at(row, index) for index in self._columns], times))

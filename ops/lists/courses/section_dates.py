@@ -6,33 +6,51 @@ The dates are added afterwards.
 
 from collections.abc import Sequence
 from datetime import date
+from functools import lru_cache
+from itertools import chain
 from typing import NamedTuple
 
 from projections.rooms.domain.limits import DATES_MAX
-from projections.rooms.domain.meeting_times import Hours, Weeks, restrict_to_weeks, spans_of
+from projections.rooms.domain.meeting_times import Hours, Weeks, restrict_to_weeks, spans_of, week_mask
 from projections.rooms.domain.periods import Times, union
-from projections.rooms.domain.requested_dates import has_several_meetings, listed_dates
+from projections.rooms.domain.requested_dates import all_day_times, has_several_meetings, listed_dates, series_days
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar, times_within_term
 
 
 class RowSchedule(NamedTuple):
-    """The meetings of one row. `first` and `last` are None if it has no dates, or if its weeks go beyond them."""
+    """The meetings of one row. `first` and `last` are None if it has no dates, or if its weeks go beyond them.
+
+    A single meeting on an exchanged day has its stored weekday and week, so that it joins the other dates of its class.
+    """
 
     hours: Hours
     weeks: Weeks
     first: date | None = None
     last: date | None = None
 
+    @staticmethod
+    def between(hours: Hours, weeks: Weeks, first: date, last: date, calendar: TermCalendar) -> RowSchedule:
+        """Return the schedule of a row with dates, whose hours and weeks are as the list states them."""
+        schedule = RowSchedule(calendar.stored_hours(hours, first, last), weeks, first, last)
+        if first == last and calendar.is_exchanged(first) and not _names_other_weekday(schedule, calendar):
+            return schedule._replace(weeks=week_mask([calendar.stored_week(first)]))
+        return schedule
+
     @property
     def is_single_date(self) -> bool:
         return self.first is not None and self.first == self.last
 
+    def days(self, calendar: TermCalendar) -> Times:
+        """Return the whole days that the row's weeks and dates allow."""
+        if _names_other_weekday(self, calendar):
+            return _days_in_weeks(self.weeks, calendar)
+        days = calendar.days(self.first, self.last)
+        return days if self.is_single_date else days & _days_in_weeks(self.weeks, calendar)
+
     def meetings(self, calendar: TermCalendar) -> Times:
         """Return the row's meetings in a term. It skips breaks, unless all its meetings lie in them."""
-        times = Times.of(restrict_to_weeks(self.hours, self.weeks))
-        if not _names_other_weekday(self, calendar):
-            times &= calendar.days(self.first, self.last)
+        times = Times.of(self.hours) & self.days(calendar)
         return times_within_term(calendar, times, class_days_only=True) or times_within_term(calendar, times)
 
 
@@ -48,7 +66,7 @@ def with_exact_dates(
     requested_times = union(row.meetings(calendar) for row in rows)
     on_class_days = times_within_term(calendar, requested_times, class_days_only=True)
     skips_breaks = is_series and bool(on_class_days)
-    rounded = Times.of(restrict_to_weeks(requirements.hours, requirements.weeks))
+    rounded = Times.of(requirements.hours) & _days_in_weeks(requirements.weeks, calendar)
     rounded = times_within_term(calendar, rounded, skips_breaks)
     days = [day for row in rows for day in (row.first, row.last) if day]
     has_all_dates = len(days) == 2 * len(rows)
@@ -57,10 +75,13 @@ def with_exact_dates(
         last = min(max(days), calendar.last)
         requirements = _with_first_and_last_day(requirements, first, last, rounded, calendar)
         rounded &= calendar.days(first, last)
+    # Outside a series, a weekday and a week do not identify an exchanged day.
+    exchanged_days = all_day_times(chain.from_iterable(calendar.exchanges), calendar)
+    needs_dates = not skips_breaks and exchanged_days.overlaps(requested_times | rounded)
     if skips_breaks and requested_times != on_class_days:
         # A series would drop the rows that lie in breaks. If the dates are too many to list, no break is skipped.
         requirements = requirements._replace(skips_breaks=False)
-    elif rounded == requested_times or any(_names_other_weekday(row, calendar) for row in rows):
+    elif not needs_dates and (rounded == requested_times or any(_names_other_weekday(row, calendar) for row in rows)):
         return requirements, True
     spans = [span for meeting in spans_of(requirements.hours) for span in (Times((meeting,)) & requested_times).spans]
     dates = listed_dates(calendar, spans, False)
@@ -82,6 +103,11 @@ def _with_first_and_last_day(
     if requirements.weeks or times - calendar.days(None, last):
         requirements = requirements._replace(last=str(last))
     return requirements
+
+
+@lru_cache(maxsize=256)  # a list has few distinct weeks
+def _days_in_weeks(weeks: Weeks, calendar: TermCalendar) -> Times:
+    return series_days(Requirements(weeks=weeks), calendar)
 
 
 def _names_other_weekday(row: RowSchedule, calendar: TermCalendar) -> bool:

@@ -320,7 +320,8 @@ def _parse_schedule(
         problems.extend(cell_errors)
         return (), 0
     try:
-        return times_parser.hours(row), weeks.schedule(row).weeks
+        schedule = weeks.schedule(row)
+        return schedule.hours, schedule.weeks
     except TimeParseError as incomplete:
         problems.add(incomplete.diagnostic.code, *incomplete.diagnostic.values, rows=[row])
         return (), 0

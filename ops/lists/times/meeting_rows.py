@@ -59,6 +59,7 @@ from projections.rooms.domain.meeting_times import (
     meetings,
     weekdays_by_time,
 )
+from projections.rooms.domain.real_week import real_weekday
 from projections.rooms.domain.term_calendar import TermCalendar
 
 _MARK_CHARS_MAX: Final = 3
@@ -83,6 +84,7 @@ class RowTimesParser:
     ) -> None:
         columns = table.columns
         self._table = table
+        self._calendar = calendar
         self._default_duration = duration
         self._has_first_day = first_day is not None
         self._day_columns = table.column_indexes(DAYS)
@@ -184,10 +186,15 @@ class RowTimesParser:
             yield "duration_in_hours"
         with suppress(TimeParseError):
             dates = self.dates(row)
-            if len(dates) == 1 and dates[0].weekday() not in weekdays_of(hours):
+            if len(dates) == 1 and self._weekdays_naming(dates[0]).isdisjoint(weekdays_of(hours)):
                 yield "other_weekday"
             if len(dates) > 2:
                 yield "many_dates"
+
+    def _weekdays_naming(self, day: date) -> set[int]:
+        """Return a date's own weekday, and that of the classes which meet on it instead."""
+        made_up = self._calendar.break_made_up_on(day) if self._calendar else None
+        return {real_weekday(day), real_weekday(made_up.first if made_up else day)}
 
     @cached_property
     def _undated_rows(self) -> tuple[set[_Position], set[_Position]]:
@@ -209,7 +216,7 @@ class RowTimesParser:
                 dated_count = dated_count + 1
             elif not isinstance(hours, TimeParseError) and not any(cell_at(row, index) for index in weeks):
                 days = weekdays_of(hours)
-                if previous_date is not None and days == {previous_date.weekday()}:
+                if previous_date is not None and days == {real_weekday(previous_date)}:
                     same_day.add((row.sheet, row.line))
                 else:
                     other_day.add((row.sheet, row.line))
@@ -297,7 +304,7 @@ class RowTimesParser:
             raise TimeParseError("dates_without_day")
         if not dates and self._dates.has_date_per_row:
             raise TimeParseError("missing_date")
-        return tuple(day.weekday() for day in dates)
+        return tuple(map(real_weekday, dates))
 
     def _original_text(self, row: Row) -> str:
         """Return the original text of a row's meeting times, or an empty string if it has none."""

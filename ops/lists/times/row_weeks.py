@@ -35,6 +35,7 @@ from ops.times.weekdays import TimeParseError
 from projections.rooms.domain.limits import WEEK_TEXTS_MAX, WEEKS_MAX
 from projections.rooms.domain.meeting_times import Weeks, restrict_to_weeks, week_mask, week_ranges
 from projections.rooms.domain.periods import Times
+from projections.rooms.domain.real_week import real_weekday
 from projections.rooms.domain.term_calendar import TermCalendar
 
 
@@ -85,7 +86,7 @@ class RowWeeksParser:
         calendar = self._calendar
         if calendar is None:
             return RowReading(self._unite(row, listed.weeks, limits))
-        if listed.is_calendar and calendar.first.weekday() == SUNDAY and SUNDAY in weekdays_of(hours):
+        if listed.is_calendar and real_weekday(calendar.first) == SUNDAY and SUNDAY in weekdays_of(hours):
             raise TimeParseError("sunday_in_calendar_week")  # it ends a calendar week, but begins this term's weeks
         dates = self._dates_of(row)
         has_range = len(self._dates.cells(row)) > 1
@@ -120,15 +121,15 @@ class RowWeeksParser:
         first = max(min(dates), calendar.first)
         last = max(dates)
         weeks &= week_mask(range(calendar.week_of(first), min(calendar.week_of(last), WEEKS_MAX) + 1))
-        schedule = RowSchedule(self._times_parser.hours(row), weeks, first, last)
-        if not weeks or not schedule.meetings(calendar):
+        hours = self._times_parser.hours(row)
+        if not weeks or not RowSchedule.between(hours, weeks, first, last, calendar).meetings(calendar):
             raise self._contradiction(row)
-        return schedule._replace(weeks=_limit_weeks(weeks, limits))
+        return RowSchedule.between(hours, _limit_weeks(weeks, limits), first, last, calendar)
 
     def _unite(self, row: Row, weeks: Weeks, limits: tuple[Weeks, ...]) -> RowSchedule:
         hours = self._times_parser.hours(row)
         dates = self._dates_of(row)
-        if not dates:
+        if not dates or self._calendar is None:
             return RowSchedule(hours, _limit_weeks(weeks, limits))
         first = min(dates)
         last = max(dates)
@@ -141,7 +142,7 @@ class RowWeeksParser:
         names_week = len(self._dates.cells(row)) == 1 and len(weekdays_of(hours)) > 1
         if names_week or weeks & ~spanned:
             return RowSchedule(hours, weeks)
-        return RowSchedule(hours, weeks, first, last)
+        return RowSchedule.between(hours, weeks, first, last, self._calendar)
 
     def _check_lone_date(self, row: Row, weeks: Weeks, calendar: TermCalendar) -> None:
         """Refuse a date and another week that both describe one meeting."""
