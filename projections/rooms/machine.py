@@ -150,11 +150,11 @@ class RoomsMachine:
         attribution = getattr(command, "attribution", None)
         moment = moment or self.moment_at(now_us)
         term = find_term_with_rules(state, command) if state.terms_with_rules else None
-        decide: Callable[[Any, int], Decision] = self._decide
+        decide: Callable[[Any, int], Decision] = partial(self._decide, moment=moment)
         stamp_fields = {}
         if term is not None or (attribution is not None and attribution.role == REQUESTER_ROLE):
             caller = identify_caller(state.directory, command)
-            decide = partial(decide_under_rules, state, self.settings, term, caller, moment, self._decide)
+            decide = partial(decide_under_rules, state, self.settings, term, caller, moment, decide)
             if term is not None and caller.role != OPERATOR_ROLE and between_terms.is_year(state, term):
                 decide = partial(between_terms.decide_within_gaps, state, term, moment.day, decide)
             stamp_fields = {"role": caller.role, "owner": caller.owner}
@@ -168,13 +168,13 @@ class RoomsMachine:
         stamped_events = [with_moment(event, moment, **stamp_fields) for event in decision.events]
         return Accepted(stamped_events, decision.answer, decision.reports)
 
-    def _decide(self, command: Any, now_us: int) -> Decision:
-        decision = self._dispatch(command, now_us)
+    def _decide(self, command: Any, now_us: int, moment: Moment | None = None) -> Decision:
+        decision = self._dispatch(command, now_us, moment)
         if type(command) in (SetTermDates, SetTermRules, ChangeDirectory):
             decision = refuse_unexpected_values(self.inventory, command, decision)
         return refuse_dates_without_zone(command, decision) if self.settings.is_zone_unknown else decision
 
-    def _dispatch(self, command: Any, now_us: int) -> Decision:
+    def _dispatch(self, command: Any, now_us: int, moment: Moment | None) -> Decision:
         match command:
             case Reserve():
                 return reserve.decide_reserve(self.inventory, self.settings, command, now_us)
@@ -194,7 +194,8 @@ class RoomsMachine:
             case Correct() | CorrectPlacements():
                 return corrections.decide_correction(self.inventory, self.settings, command, now_us)
             case SetTermDates():
-                decision = term_dates.set_term_dates(self.inventory, self.settings, command)
+                day = (moment or self.moment_at(now_us)).day
+                decision = term_dates.set_term_dates(self.inventory, self.settings, command, day)
                 previous = zone_name_of(self._local_time_at(now_us))
                 return with_chosen_zone(self.inventory.directory, command, decision, previous)
             case SetTermRules():

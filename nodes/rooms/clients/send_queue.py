@@ -13,6 +13,8 @@ from nodes.config.cluster import FacultyConfig
 from nodes.rooms.clients.request_to_send import RequestToSend
 from nodes.rooms.wire.messages import ProgramRequest
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, SLOTS_A_WEEK, meetings
+from projections.rooms.domain.real_week import real_weekday
+from projections.rooms.domain.requirements import Requirements
 
 LOOKAHEAD: Final = 64
 """How many blocked requests a later one may overtake. This bounds the cost of `SendQueue.take_sendable`."""
@@ -35,7 +37,8 @@ class SendQueue:
         self._requests = requests
         self._in_flight_max = in_flight_max
         self._keeps_order = keeps_order
-        self._time_slot_masks = [_slots_of(request_to_send.request) for request_to_send in requests]
+        has_series = any(each.request.fit and not _is_for_dates(each.request.fit) for each in requests)
+        self._time_slot_masks = [_slots_of(each.request, has_series) for each in requests]
         self._waiting_indexes = deque(range(len(requests)))
         self._in_flight: set[int] = set()
 
@@ -84,7 +87,11 @@ class SendQueue:
         self._waiting_indexes.extendleft(sorted(positions, reverse=True))
 
 
-def _slots_of(request: ProgramRequest) -> int:
+def _is_for_dates(fit: Requirements) -> bool:
+    return bool(fit.dates or (fit.weeks and not fit.skips_breaks) or (fit.first and fit.first == fit.last))
+
+
+def _slots_of(request: ProgramRequest, has_series: bool) -> int:
     """Return a bitmask of the weekly time slots in which a request can affect others or be affected by them.
 
     Term weeks and a first or last day only narrow these slots, so ignoring them is safe. The checks for suspected
@@ -92,10 +99,14 @@ def _slots_of(request: ProgramRequest) -> int:
     """
     if request.fit is None or not (request.fit.hours or request.fit.dates) or request.checks:
         return _WHOLE_WEEK
-    slots = 0
-    for start, end in meetings(request.fit.hours):
-        slots |= (1 << end) - (1 << start)
+    spans = list(meetings(request.fit.hours))
     for day, start, end in request.fit.dates:
-        midnight = date.fromisoformat(day).weekday() * SLOTS_A_DAY
-        slots |= ((1 << end // SLOT_MINUTES) - (1 << start // SLOT_MINUTES)) << midnight
+        midnight = real_weekday(date.fromisoformat(day)) * SLOTS_A_DAY
+        spans.append((midnight + start // SLOT_MINUTES, midnight + end // SLOT_MINUTES))
+    # Only the server knows which weekday's classes meet on a date.
+    is_on_any_weekday = has_series and _is_for_dates(request.fit)
+    slots = 0
+    for start, end in spans:
+        for first in range(start % SLOTS_A_DAY, SLOTS_A_WEEK, SLOTS_A_DAY) if is_on_any_weekday else [start]:
+            slots |= (1 << end - start) - 1 << first
     return slots

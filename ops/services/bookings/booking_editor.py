@@ -216,7 +216,7 @@ class BookingEditor:
             return amendment
         if amendment.hours is not None or amendment.weeks is not None or parse_date(dates[0][0]) not in calendar:
             return amendment  # the servers refuse it
-        hours, weeks = weekly_summary(dated_spans(dates, calendar))
+        hours, weeks = weekly_summary(dated_spans(dates, calendar), calendar)
         return amendment._replace(hours=hours, weeks=weeks, dates=None)
 
     def change_date_range(self, scope: CorrectionScope) -> CorrectPlacements:

@@ -75,6 +75,16 @@ class CheckedCalendar:
             times = times | day_times if start <= (day - self.week_one).days < end else times & ~day_times
         return times
 
+    def in_real_weeks(self, hours: tuple[int, ...], weeks: int, *, own_weekdays: bool) -> int:
+        """Return weekly hours on the dates of some weeks, by each date's own weekday or by that of its classes."""
+        times = times_of(hours, weeks)
+        for day, partner in self.partners.items():
+            times &= ~(_WHOLE_DAY << self._first_slot_of(day))
+            if not weeks or weeks >> (day - self.week_one).days // 7 & 1:
+                weekday = (day if own_weekdays else partner).weekday()
+                times |= (times_of(hours, 1) >> weekday * DAY & _WHOLE_DAY) << self._first_slot_of(day)
+        return times
+
     def meeting(self, day: date, start: int, end: int) -> int:
         """Return the times of a meeting on a day of the term, given in minutes since midnight."""
         return (1 << end // SLOT_MINUTES) - (1 << start // SLOT_MINUTES) << self._first_slot_of(day)

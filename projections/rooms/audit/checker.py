@@ -166,14 +166,15 @@ class RoomsChecker:
             if entry.application == NAME:
                 record = record_of(entry)
                 self._directory.check(entry, record, batch.ts_us)
-                logged_entry = entry
+                # Reading a stamp is slow, and few events need it in a term without rules.
+                stamp = stamp_of(entry) if self._has_rules or type(record) is events.TermDated else None
                 if has_suffix(entry.version):
                     entry = entry._replace(version=fields_version(entry.version))
                 try:
                     if self._has_rules:
-                        self._apply_under_rules(record, entry, batch, stamp_of(logged_entry))
+                        self._apply_under_rules(record, entry, batch, stamp)
                     else:
-                        self._apply(record, entry, batch)
+                        self._apply(record, entry, batch, stamp)
                 except (KeyError, IndexError) as error:
                     self._report_violation(
                         "reference", f"{entry.type} refers to {error}, which no earlier event defines"
@@ -196,14 +197,14 @@ class RoomsChecker:
         """Apply an event and, if its term has rules, check what it did to each booking."""
         term, transactions = self._changed_transactions(record, entry)
         if term is None or term.rules is None:
-            self._apply(record, entry, batch)
+            self._apply(record, entry, batch, stamp)
             if stamp is not None and stamp.role == "requester":
                 self._report_violation("role", f"{entry.type} was caused by a requester in a term without rules")
             return
         before = {transaction: term.rules.copy_of(transaction) for transaction in transactions}
         denied = _amended_denial(term, record) if type(record) is events.Corrected else None
         old_denial = term.denied[denied] if denied else None
-        self._apply(record, entry, batch)
+        self._apply(record, entry, batch, stamp)
         if entry.actor == events.SYSTEM_ACTOR:
             return  # an expiry
         if stamp is None or stamp.role not in ("operator", "faculty", "requester"):
@@ -233,7 +234,7 @@ class RoomsChecker:
         term.rules = term.rules or CheckedRules(record, self._dated_occupancy(term), self._report_violation)
         term.rules.rules = record
 
-    def _apply(self, record: events.Record, entry: LogEntry, batch: Batch) -> None:
+    def _apply(self, record: events.Record, entry: LogEntry, batch: Batch, stamp: Stamp | None) -> None:
         if not self._is_authorized(entry, record):
             self._report_violation("actor", f"{entry.type} was caused by {entry.actor!r}, who is not authorized")
         if type(record) in _TRANSACTION_EVENTS:
@@ -250,7 +251,7 @@ class RoomsChecker:
                 self._replace_catalog(record)
                 self._remember_for_receipt(batch, ReceiptMatchKey(SETTLED, self._terms[record.number].name))
             case events.TermDated():
-                self._set_dates(self._terms[record.number], record)
+                self._set_dates(self._terms[record.number], record, stamp)
                 self._remember_for_receipt(batch, ReceiptMatchKey(SETTLED, self._terms[record.number].name))
             case events.TermRulesSet():
                 self._set_rules(self._terms[record.number], record)
@@ -362,13 +363,14 @@ class RoomsChecker:
         self._term_opened_seq = self.seq
         self._terms[event.number] = CheckedTerm(event.term, event.number, rooms, set(rooms.kinds))
 
-    def _set_dates(self, term: CheckedTerm, record: events.TermDated) -> None:
+    def _set_dates(self, term: CheckedTerm, record: events.TermDated, stamp: Stamp | None) -> None:
         dated = self._dated_occupancy(term)
         old = dated.calendar
-        dated.set_dates(record, keeps_dates=self._has_dated_events)
+        dated.set_dates(record, stamp.day if stamp else "", keeps_dates=self._has_dated_events)
         new = dated.calendar
         term.reinstatable.clear()
-        if old is None or new is None or old.week_one != new.week_one or old.term_days & ~new.term_days:
+        keeps_numbering = old and new and (old.week_one, old.partners) == (new.week_one, new.partners)
+        if old is None or new is None or not keeps_numbering or old.term_days & ~new.term_days:
             term.reversible.clear()
 
     def _check_renames(self, term: CheckedTerm, rooms: CheckedCatalog, positions: Iterable[int]) -> None:

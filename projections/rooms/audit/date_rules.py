@@ -80,6 +80,12 @@ def find_misstated_days(booking: CheckedBooking, term_calendar: CheckedCalendar 
     expected_times = times_of(request.hours, request.weeks)
     stated_days = [day for day in (first, last) if day is not None]
     stated_days += [day for day, _, _ in listed_dates]
+    if calendar is not None and calendar.exchanges:
+        on_own_weekdays = calendar.in_real_weeks(request.hours, request.weeks, own_weekdays=True)
+        if not booking.skips_breaks and on_own_weekdays & calendar.slot_mask_for_days(first, last):
+            expected_times = on_own_weekdays
+        else:
+            expected_times = calendar.in_real_weeks(request.hours, request.weeks, own_weekdays=False)
     if stated_days:
         if calendar is None or not all(day in calendar for day in stated_days):
             return "states a day that is not within its term"

@@ -10,7 +10,7 @@ from datetime import date
 from typing import Any, Final
 
 from projections.rooms import events
-from projections.rooms.audit import date_rules
+from projections.rooms.audit import date_rules, exchange_rules
 from projections.rooms.audit.checked_booking import CheckedBooking
 from projections.rooms.audit.checked_calendar import EVERYTHING, CheckedCalendar, times_of, times_of_periods
 from projections.rooms.audit.client_observations import Transaction, format_transaction
@@ -120,8 +120,11 @@ class DatedOccupancy:
                     uses[part][transaction] = uses[part].get(transaction, 0) | self._effective_times(booking, times)
         return dict(uses)
 
-    def set_dates(self, dated: events.TermDated, *, keeps_dates: bool = False) -> None:
-        """Apply new dates. With `keeps_dates`, no booking for specific dates may lose a meeting."""
+    def set_dates(self, dated: events.TermDated, today: str, *, keeps_dates: bool = False) -> None:
+        """Apply new dates. With `keeps_dates`, no booking for specific dates may lose a meeting.
+
+        `today` is the day that the event records, or empty.
+        """
         first = date.fromisoformat(dated.first)
         last = date.fromisoformat(dated.last)
         breaks = [(date.fromisoformat(start), date.fromisoformat(end)) for start, end, _ in dated.pauses]
@@ -148,8 +151,20 @@ class DatedOccupancy:
             booking.weeks and booking.times & self.term_days for booking in self.bookings.values()
         ):
             self._report_violation("calendar", "week 1 is moved although there are bookings for certain weeks")
+        self._check_exchanges(self.calendar or CheckedCalendar(first, last), calendar, today)
         self.calendar, self.term_days, self._class_days = calendar, calendar.term_days, calendar.class_days
         self._check_rooms(list(self._transactions_by_room))
+
+    def _check_exchanges(self, old: CheckedCalendar, new: CheckedCalendar, today: str) -> None:
+        if not (days := exchange_rules.new_dates(old, new)):
+            return
+        if self.bookings and str(min(days)) <= today:
+            self._report_violation("past", f"the classes of {min(days)} are exchanged after that day has begun")
+        for transaction, booking in self.bookings.items():
+            self._report_if_problem("calendar", transaction, exchange_rules.find_moved_booking(booking, old, new))
+        for room, times in self._closed_times.items():
+            if problem := exchange_rules.find_moved_closure(times, old, new):
+                self._report_violation("calendar", f"room {room} {problem}")
 
     def _report_if_problem(self, rule: str, transaction: Transaction, problem: str | None) -> None:
         if problem is not None:

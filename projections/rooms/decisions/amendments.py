@@ -22,13 +22,13 @@ from projections.rooms.domain.predecessors import UNTIMED_FIELDS, only_times
 from projections.rooms.domain.requested_dates import (
     all_day_times,
     day_in_term,
-    regular_meetings,
     resolve_dates,
     series_days,
     skips_breaks,
     spans_outside,
     stated_range,
     week_numbering_calendar,
+    weekly_spans,
     without_meetings,
 )
 from projections.rooms.domain.requirements import DatedSpan, Requirements
@@ -251,7 +251,11 @@ def _with_changed_series(
         # Days that are added before the scope never had the old hours.
         if amendment.hours and (added_past_days := series.days - old_days - scope.times):
             series = series.with_hours(amendment.hours, added_past_days)
-    return with_series(target, _with_rule_for_breaks(series, target, scope))
+    was_series = series.skips_breaks
+    series = _with_rule_for_breaks(series, target, scope)
+    if not (was_series and series.skips_breaks):
+        series = series.with_hours_on_exchanged_days(target.hours, scope.times)
+    return with_series(target, series)
 
 
 def _with_replaced_times(
@@ -304,7 +308,7 @@ def _with_date_range(
 def _with_rule_for_breaks(series: Series, stated: Requirements, scope: DateScope) -> Series:
     """Decide again whether a series skips breaks. Meetings outside `scope` must not start or stop meeting in them."""
     calendar = series.calendar
-    is_series = bool(series.pattern) and skips_breaks(stated, regular_meetings(stated, calendar), calendar)
+    is_series = bool(series.pattern) and skips_breaks(stated, calendar)
     if is_series == series.skips_breaks:
         return series
     breaks = times_within_term(calendar, ALWAYS) - times_within_term(calendar, ALWAYS, class_days_only=True)
@@ -325,10 +329,10 @@ def _with_hours_on_some_dates(old: Requirements, series: Series, hours: Hours | 
         days &= series.days
     elif scope.last is None:
         days &= all_day_times(sorted(old_days), series.calendar)
-    spans = spans_outside(spans_of(hours), ALWAYS - days)
+    spans = spans_outside(weekly_spans(hours, days, series.calendar, series.skips_breaks), ALWAYS - days)
     meetings = [meeting for meeting in series.occurrences(spans) if series.meets_on(meeting.day)]
     if not meetings or (scope.last is None and old_days - {meeting.day for meeting in meetings}):
         raise OtherWeekdays("the new hours fall on other weekdays than these dates; give the new dates instead")
     if series.pattern and scope.first != scope.last:
-        return with_series(old, series.with_hours(hours, scope.times))
+        return with_series(old, series.with_hours(hours, scope.times).with_hours_on_exchanged_days(hours, scope.times))
     return _with_replaced_meetings(old, list(map(dated_span_of, meetings)), scope, series.calendar)

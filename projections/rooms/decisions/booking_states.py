@@ -31,10 +31,15 @@ def changed_bookings(
     elif isinstance(record, TermDated):
         calendar = record.to_calendar()
         for term in (term for term in state.terms.values() if term.number == record.number):
-            confirmed_requests = dict((*state.confirmed_outcomes(term), *state.outcomes_without_rooms(term)))
-            for key in (*confirmed_requests, *sorted(term.past, key=transaction_sort_key)):
+            for key in term_booking_keys(state, term):
                 booking = booking_from_state(state, key)
                 yield key, (booking, booking._replace(calendar=calendar))
+
+
+def term_booking_keys(state: WriteModel, term: Term) -> list[TransactionKey]:
+    """Return a term's confirmed bookings, with or without rooms, and the released ones that have kept meetings."""
+    confirmed_requests = dict((*state.confirmed_outcomes(term), *state.outcomes_without_rooms(term)))
+    return [*confirmed_requests, *sorted(term.past, key=transaction_sort_key)]
 
 
 def reinstated_times(state: WriteModel, term: Term, record: Reinstated, request_id: str | bytes) -> Times:

@@ -27,8 +27,10 @@ from projections.rooms.domain.placements import (
 from projections.rooms.domain.requested_dates import (
     dated_spans,
     listed_dates,
-    regular_meetings,
     resolve_dates,
+    series_days,
+    spans_overlapping,
+    weekly_spans,
     with_schedule,
 )
 from projections.rooms.domain.requirements import ANY, DatedSpan, Requirements, dated_span_text
@@ -79,7 +81,10 @@ def first_free_stretch(command: Reserve, term: Term) -> Requirements | None:
     days = next(list(run) for is_taken, run in runs if not is_taken)
     # The weeks stay, because imports recognize an exam by their number.
     stretch = requirements._replace(since="", first=days[0], last=days[-1])
-    return with_schedule(stretch, regular_meetings(stretch, calendar), is_weekly(requirements.times))
+    is_series = is_weekly(requirements.times)
+    stretch_days = series_days(stretch, calendar)
+    spans = spans_overlapping(weekly_spans(stretch.hours, stretch_days, calendar, is_series), stretch_days)
+    return with_schedule(stretch, spans, is_series, calendar)
 
 
 def complete_booking(

@@ -1,16 +1,17 @@
 """Decide an operator's command to set or change the dates of a term."""
 
 from collections import defaultdict
-from collections.abc import Collection, Mapping
+from collections.abc import Collection
 from datetime import date
-from itertools import islice
 from typing import Any, Final
 
 from es.machine import Accepted, Decision, Event, ReadResult, Refused
 from es.name_validation import is_name
 from projections.rooms import commands, events
 from projections.rooms.commands import DetailedReason, ReasonCode, Result, SetTermDates, SetTermRules, TermChangeResult
+from projections.rooms.decisions.exchanged_days import exchange_refusal_reason
 from projections.rooms.decisions.field_validation import term_reason, truncate_reason
+from projections.rooms.decisions.named_bookings import describe_bookings
 from projections.rooms.decisions.quotas import find_exceeded_term_quota
 from projections.rooms.decisions.reserve import DecisionSettings, term_opening_events
 from projections.rooms.decisions.results import bad_name_result, invalid_result
@@ -38,13 +39,10 @@ from projections.rooms.state.allocation_index import ScheduleKey, schedule_of
 from projections.rooms.state.term import Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel
 
-_NAMED_MAX: Final = 20
-"""Maximum number of bookings that a refusal names."""
-
 _LEVEL_REASON: Final = "moving the classes of a break needs format level 7; run `aulario upgrade finish`"
 
 
-def set_term_dates(state: WriteModel, settings: DecisionSettings, command: SetTermDates) -> Decision:
+def set_term_dates(state: WriteModel, settings: DecisionSettings, command: SetTermDates, today: date) -> Decision:
     """Decide new dates for a term, and open it if necessary. A retry gets the first reply (requirement A10)."""
     if (answer := answer_before_term_change(state, settings, command)) is not None:
         return answer
@@ -63,7 +61,7 @@ def set_term_dates(state: WriteModel, settings: DecisionSettings, command: SetTe
         term, new_events = open_configured_term(state, settings, name, request_id)
     elif calendar == term.calendar:
         return ReadResult(reply)
-    elif (reason := _refusal_reason(state, term, calendar)) is not None:
+    elif (reason := _refusal_reason(state, term, calendar, today)) is not None:
         return ReadResult(invalid_result(transaction_id, commands.NOT_FREE, reason))
     dates_event = event_of(events.TermDated.of(term.number, calendar), actor, request_id)
     return Accepted([*new_events, dates_event], reply)
@@ -130,7 +128,13 @@ def changed_calendar(before: TermCalendar | None, command: SetTermDates) -> Term
         if term_break.classes_meet_on is not None or not is_known:
             check_break_name(term_break)
         added_breaks.append(term_break)
-    return TermCalendar(first, last, (*breaks.values(), *added_breaks))
+    calendar = TermCalendar(first, last, (*breaks.values(), *added_breaks))
+    # A break may cancel a make-up day later. A new make-up day without any class can only be a mistake.
+    old_exchanges = before.exchanges if before else ()
+    for holiday, _, name, target in calendar.breaks:
+        if target and (holiday, target) not in old_exchanges and (other := calendar.break_on(target)):
+            raise InvalidCalendar("exchange_break", name=name, day=target, other=other.name)
+    return calendar
 
 
 def _is_same_break(old: Break | None, new: Break) -> bool:
@@ -138,11 +142,12 @@ def _is_same_break(old: Break | None, new: Break) -> bool:
     return old is not None and (old.first, old.last, old.name) == (new.first, new.last, new.name)
 
 
-def _refusal_reason(state: WriteModel, term: Term, calendar: TermCalendar) -> str | None:
+def _refusal_reason(state: WriteModel, term: Term, calendar: TermCalendar, today: date) -> str | None:
     """Return why an open term cannot get this calendar, or None if it can."""
     bookings = _WeekNumberedBookings(state, term)
     return (
         _moved_week_one_reason(state, term, calendar, bookings)
+        or exchange_refusal_reason(state, term, calendar, today)
         or _dropped_meetings_reason(state, calendar, bookings)
         or _conflict_reason(state, term, calendar)
     )
@@ -201,7 +206,7 @@ def _moved_week_one_reason(
         return None
     shifted = bookings.with_schedules(first_days)
     week_one = str(bookings.calendars[next(iter(shifted.values()))].week_one_start)
-    values, names = _describe_bookings(state, shifted, first_days)
+    values, names = describe_bookings(state, {key: first_days[schedule] for key, schedule in shifted.items()})
     text = f"week 1 must begin on {week_one}, because these bookings would move to other dates: {names}"
     return DetailedReason.of(truncate_reason(text), ReasonCode.WEEK_ONE_FIXED, values | {"week_one": week_one})
 
@@ -226,30 +231,10 @@ def _dropped_meetings_reason(state: WriteModel, calendar: TermCalendar, bookings
             dropped[schedule] = min(days)
     if not dropped:
         return None
-    values, names = _describe_bookings(state, bookings.with_schedules(dropped), dropped)
+    losers = bookings.with_schedules(dropped)
+    values, names = describe_bookings(state, {key: dropped[schedule] for key, schedule in losers.items()})
     text = f"these bookings would lose meetings outside the new dates; cancel or move them first: {names}"
     return DetailedReason.of(truncate_reason(text), ReasonCode.DATES_DROPPED, values)
-
-
-def _describe_bookings(
-    state: WriteModel, bookings: Mapping[TransactionKey, ScheduleKey], days: Mapping[ScheduleKey, date]
-) -> tuple[dict[str, Any], str]:
-    """Return the values of a refusal that names bookings, each with its first affected day, and the same as text."""
-    section_days = [
-        (truncate_reason(section_name(state, transaction)), str(days[schedule]))
-        for transaction, schedule in islice(bookings.items(), _NAMED_MAX)
-    ]
-    values = {
-        "section": section_days[0][0],
-        "date": section_days[0][1],
-        "sections": [name for name, _ in section_days],
-        "dates": [day for _, day in section_days],
-        "more": len(bookings) - len(section_days),
-    }
-    holds = (state.holds.find(*transaction) for transaction in bookings)
-    if request := next((hold for hold in holds if hold is not None and hold.is_request), None):
-        values["request"] = request.seq
-    return values, ", ".join(f"{name} on {day}" for name, day in section_days)
 
 
 def _conflict_reason(state: WriteModel, term: Term, calendar: TermCalendar) -> str | None:

@@ -2,6 +2,9 @@
 
 Messages carry dates, so that clients need no calendar. The primary converts them once and stores the result, so replay
 does not depend on this module.
+
+With exchanged days (`term_calendar`), stated weeks and first and last days are always real ones. A series meets on
+the dates that have its weekday's classes. Any other request is for particular dates, and keeps their own weekdays.
 """
 
 from collections import defaultdict
@@ -54,7 +57,7 @@ def resolve_dates(requirements: Requirements, calendar: TermCalendar | None) -> 
 
     Values without an effect, such as `since` before the term, are dropped, so that older releases can read the event.
     """
-    if not requirements.has_extended_fields:
+    if not requirements.has_extended_fields and not (requirements.weeks and calendar and calendar.exchanges):
         return requirements
     changes = _fields_changed_by_dates(_time_values(requirements), calendar)
     return requirements._replace(**changes) if changes else requirements
@@ -80,7 +83,7 @@ def _resolve_times(requirements: Requirements, calendar: TermCalendar | None) ->
         if names_days:
             raise InvalidDates("the term has no dates yet; set them first, or request weeks instead of dates")
         spans = spans_of(restrict_to_weeks(requirements.hours, requirements.weeks))
-        return with_schedule(requirements._replace(since=""), spans, skips_breaks(requirements, spans, None))
+        return with_schedule(requirements._replace(since=""), spans, skips_breaks(requirements, None), None)
     if requirements.dates:
         return _resolve_listed_dates(requirements._replace(since=""), counting)
     return _resolve_series(requirements, counting, is_dated=calendar is not None)
@@ -99,8 +102,8 @@ def _resolve_listed_dates(requirements: Requirements, calendar: TermCalendar) ->
         raise InvalidDates("give either a list of dates, or a first and a last day")
     dates = tuple(sorted(set(requirements.dates)))
     spans = dated_spans(dates, calendar)
-    hours, weeks = weekly_summary(spans)
-    return with_schedule(requirements._replace(hours=hours, weeks=weeks, dates=dates), spans, False)
+    hours, weeks = weekly_summary(spans, calendar)
+    return with_schedule(requirements._replace(hours=hours, weeks=weeks, dates=dates), spans, False, calendar)
 
 
 def _resolve_series(requirements: Requirements, calendar: TermCalendar, *, is_dated: bool) -> Requirements:
@@ -108,7 +111,7 @@ def _resolve_series(requirements: Requirements, calendar: TermCalendar, *, is_da
         raise InvalidDates("a first or last day needs meeting times (horario)")
     stated_requirements = requirements._replace(since="")
     spans = regular_meetings(stated_requirements, calendar)
-    is_series = skips_breaks(stated_requirements, spans, calendar)
+    is_series = skips_breaks(stated_requirements, calendar)
     # Weeks and a first day that the user states are booked as given, even if they are over.
     if is_dated and requirements.since and not (requirements.weeks or requirements.first):
         today = parse_date(requirements.since)
@@ -118,13 +121,14 @@ def _resolve_series(requirements: Requirements, calendar: TermCalendar, *, is_da
             spans = regular_meetings(stated_requirements, calendar)
     if not spans:
         raise InvalidDates(f"there is no meeting{stated_requirements.times_suffix}")
-    return with_schedule(stated_requirements, spans, is_series)
+    return with_schedule(stated_requirements, spans, is_series, calendar)
 
 
 def limit_from_today(requirements: Requirements, calendar: TermCalendar, today: date) -> Requirements:
     """Limit requirements that name no weeks and no first day, including those for all week, to `today` onward."""
     future_requirements = requirements._replace(since=str(today))
-    return with_schedule(future_requirements, regular_meetings(future_requirements, calendar), bool(requirements.hours))
+    spans = regular_meetings(future_requirements, calendar)
+    return with_schedule(future_requirements, spans, bool(requirements.hours), calendar)
 
 
 def has_past_meeting(hours: Hours, calendar: TermCalendar, today: date) -> bool:
@@ -152,9 +156,10 @@ def stated_range(first: str, last: str, calendar: TermCalendar) -> tuple[date | 
 
 def series_days(requirements: Requirements, calendar: TermCalendar | None) -> Times:
     """Return the whole days on which a series runs: within its weeks and its first and last day, unless cancelled."""
-    days = ALWAYS.on_days((requirements.weeks or ALL_WEEKS,) * len(DAYS))
+    weeks = requirements.weeks or ALL_WEEKS
     if calendar is None:
-        return days
+        return ALWAYS.on_days((weeks,) * len(DAYS))
+    days = calendar.days_in_weeks(weeks)
     stated_first = requirements.first or requirements.since
     first = parse_date(stated_first) if stated_first else None
     last = parse_date(requirements.last) if requirements.last else None
@@ -172,7 +177,22 @@ def all_day_times(days: Iterable[date], calendar: TermCalendar) -> Times:
 def regular_meetings(requirements: Requirements, calendar: TermCalendar) -> tuple[Span, ...]:
     """Return the meetings of a request's weekly pattern on the days of its series. Raises InvalidDates."""
     stated_range(requirements.first, requirements.last, calendar)
-    return spans_overlapping(spans_of(requirements.hours or WHOLE_DAYS), series_days(requirements, calendar))
+    hours = requirements.hours or WHOLE_DAYS
+    days = series_days(requirements, calendar)
+    is_series = not calendar.exchanges or skips_breaks(requirements, calendar)
+    return spans_overlapping(weekly_spans(hours, days, calendar, is_series), days)
+
+
+def weekly_spans(hours: Hours, days: Times, calendar: TermCalendar, is_series: bool) -> tuple[Span, ...]:
+    """Return the stored meetings that weekly hours mean for a request on some days, also outside those days.
+
+    Outside a series, a weekday is a date's own. If none of the days has it, it can only mean the date's classes.
+    """
+    if calendar.exchanges and not is_series:
+        spans = merged_spans(calendar.exchange_spans(spans_of(hours)))
+        if spans_overlapping(spans, days):
+            return spans
+    return spans_of(hours)
 
 
 def spans_overlapping(spans: Iterable[Span], times: Times) -> tuple[Span, ...]:
@@ -204,8 +224,9 @@ def span_on_date(day: date, start: int, end: int, calendar: TermCalendar) -> Spa
     return midnight + start // SLOT_MINUTES, midnight + end // SLOT_MINUTES, week_mask([calendar.stored_week(day)])
 
 
-def weekly_summary(spans: Sequence[Span]) -> tuple[Hours, Weeks]:
-    """Return valid hours and weeks that cover these meetings, for programs that do not read dates."""
+def weekly_summary(stored_spans: Sequence[Span], calendar: TermCalendar) -> tuple[Hours, Weeks]:
+    """Return valid hours and weeks that cover the real dates of some meetings, for programs that do not read dates."""
+    spans = calendar.exchange_spans(stored_spans)
     hours = sorted_hours((start, end) for start, end, _ in spans)
     if not are_valid_hours(hours):  # meetings on different dates may overlap within the week
         by_day = groupby(sorted(spans), key=lambda span: span[0] // SLOTS_A_DAY)
@@ -227,7 +248,7 @@ def has_several_meetings(requirements: Requirements) -> bool:
     return requirements.weeks.bit_count() * len(requirements.hours) // 2 > 1
 
 
-def skips_breaks(requirements: Requirements, spans: tuple[Span, ...], calendar: TermCalendar | None) -> bool:
+def skips_breaks(requirements: Requirements, calendar: TermCalendar | None) -> bool:
     """Apply the rule for breaks: a series skips them; a single date, or weeks that lie wholly in a break, do not.
 
     A request that names weeks is a series only if its sender says so, because older senders did not.
@@ -236,6 +257,10 @@ def skips_breaks(requirements: Requirements, spans: tuple[Span, ...], calendar: 
         return False
     if not requirements.weeks and not (requirements.first and requirements.last):
         return True
+    spans = spans_of(requirements.hours or WHOLE_DAYS)
+    if calendar is not None:  # an exchange must not change the answer
+        spans = tuple(calendar.exchange_spans(spans))
+    spans = spans_overlapping(spans, series_days(requirements, calendar))
     count = sum(weeks.bit_count() for _, _, weeks in spans)
     return count > 1 and bool(times_within_term(calendar, Times.of_spans(spans), class_days_only=True))
 
@@ -248,14 +273,18 @@ def merged_spans(spans: Iterable[Span]) -> tuple[Span, ...]:
     return tuple((start, end, weeks) for (start, end), weeks in sorted(weeks_by_meeting.items()))
 
 
-def with_schedule(requirements: Requirements, spans: Iterable[Span], is_series: bool) -> Requirements:
+def with_schedule(
+    requirements: Requirements, spans: Iterable[Span], is_series: bool, calendar: TermCalendar | None
+) -> Requirements:
     """Return requirements with exactly these meetings, in the shortest form. Raises InvalidDates."""
     schedule = merged_spans(spans)
     if len(schedule) > SCHEDULE_MAX:
         raise InvalidDates(f"a request may meet at up to {SCHEDULE_MAX} different weekdays and times")
     if (overlap := overlapping_meeting(schedule)) is not None:
-        day = DAYS[overlap[0] // SLOTS_A_DAY]
-        raise MeetingsOverlap(f"two meetings of the request overlap on {day} of week {week_ranges(overlap[2])[0][0]}")
+        weekday = overlap[0] // SLOTS_A_DAY
+        week = week_ranges(overlap[2])[0][0]
+        day = f"{DAYS[weekday]} of week {week}" if calendar is None else calendar.date_of(week, weekday)
+        raise MeetingsOverlap(f"two meetings of the request overlap on {day}")
     if schedule == spans_of(restrict_to_weeks(requirements.hours, requirements.weeks)) and (
         is_series or requirements.weeks
     ):

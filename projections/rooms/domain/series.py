@@ -9,7 +9,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import date, timedelta
 from functools import lru_cache
-from itertools import product
+from itertools import chain, product
 
 from projections.rooms.domain.limits import SCHEDULE_MAX, WEEKS_MAX
 from projections.rooms.domain.meeting_times import (
@@ -31,6 +31,7 @@ from projections.rooms.domain.requested_dates import (
     span_on_date,
     spans_outside,
     spans_overlapping,
+    weekly_spans,
 )
 from projections.rooms.domain.requirements import (
     DatedSpan,
@@ -214,6 +215,14 @@ class Series:
                 new_spans = spans_outside(new_spans, self._times_of([new]))
         return self.with_pattern((*spans_outside(self.pattern, scope), *new_spans))
 
+    def with_hours_on_exchanged_days(self, hours: Hours, scope: Times) -> Series:
+        """Give the exchanged days in `scope` these hours, whose weekdays mean other dates outside a series."""
+        days = all_day_times(chain(*self.calendar.exchanges), self.calendar) & whole_days_within(scope)
+        if not (days and self.pattern):
+            return self
+        spans = weekly_spans(hours, self.days, self.calendar, self.skips_breaks)
+        return self.with_pattern((*spans_outside(self.pattern, days), *spans_overlapping(spans, days)))
+
     def with_pattern(self, spans: Iterable[Span]) -> Series:
         """Replace the pattern. Exceptions follow their meetings.
 
@@ -269,8 +278,19 @@ class Series:
         """Return the meeting of the pattern of `new` that corresponds to each regular meeting, if there is one."""
         partners: dict[Occurrence, Occurrence] = {}
         for week in sorted({self._span_of(meeting)[2] for meeting in meetings}):
-            partners |= pair_meetings(self._meetings_in_week(self, week), self._meetings_in_week(new, week))
+            partners |= self._pair_in_week(self._meetings_in_week(self, week), self._meetings_in_week(new, week))
         return {meeting: partners.get(meeting) for meeting in meetings}
+
+    def _pair_in_week(self, old: Iterable[Occurrence], new: Iterable[Occurrence]) -> dict[Occurrence, Occurrence]:
+        """Pair the meetings of one stored week like those of any other, although an exchange reorders their dates."""
+        if not self.calendar.exchanges:
+            return pair_meetings(old, new)
+
+        def exchange(meeting: Occurrence) -> Occurrence:
+            return meeting._replace(day=self.calendar.exchanged_date(meeting.day))
+
+        pairs = pair_meetings(map(exchange, old), map(exchange, new))
+        return {exchange(source): exchange(meeting) for source, meeting in pairs.items()}
 
     def _meetings_in_week(self, series: Series, week: int) -> list[Occurrence]:
         meetings = self.occurrences((start, end, weeks & week) for start, end, weeks in series.pattern)
@@ -303,13 +323,15 @@ class Series:
 
         old_meetings = in_week(old.pattern)
         meetings = in_week(self.pattern)
-        sources = {meeting: source for source, meeting in pair_meetings(old_meetings, meetings).items()}
+        sources = {meeting: source for source, meeting in self._pair_in_week(old_meetings, meetings).items()}
         # New hours may begin in the middle of a week, whose meetings must be paired like those of later weeks.
-        usual_pairs = pair_meetings(in_week(spans_of(old.latest_hours)), in_week(spans_of(self.latest_hours)))
+        usual_pairs = self._pair_in_week(in_week(spans_of(old.latest_hours)), in_week(spans_of(self.latest_hours)))
         for source, meeting in usual_pairs.items():
             if source in old_meetings and meeting in meetings and meeting not in old_meetings:
                 # If the old meeting has taken place too, the new one is more like next week's.
-                sources[meeting] = source._replace(day=source.day + timedelta(weeks=source in meetings))
+                source_week = week.bit_length() + (source in meetings)
+                day = self.calendar.date_of(source_week, self.calendar.stored_weekday(source.day))
+                sources[meeting] = source._replace(day=day)
         return sources
 
     def with_days_added(self, days: Times) -> Series:

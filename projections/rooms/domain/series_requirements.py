@@ -34,9 +34,9 @@ def with_series(stated: Requirements, series: Series) -> Requirements:
         # Outside a series, `dates` must list all meetings.
         series = series.as_dates() if series.pattern else series
         spans = series.to_schedule()
-        hours, weeks = weekly_summary(spans)
+        hours, weeks = weekly_summary(spans, series.calendar)
         dates_listed = tuple(map(dated_span_of, series.irregular_meetings))
         new = without_dates(stated)._replace(hours=hours, weeks=weeks, dates=dates_listed)
-    new = with_schedule(new, spans, series.skips_breaks)
+    new = with_schedule(new, spans, series.skips_breaks, series.calendar)
     is_implied = Series.from_schedule(new, series.calendar) == series
     return new._replace(series=() if is_implied else series.to_stored())

@@ -9,7 +9,8 @@ hours. Only `TermCalendar` converts, so a date's own `weekday()` must never sele
 - to a date: `date_of` and `occurrences`;
 - for display: `week_of`, `week_start`, `break_on` and `break_made_up_on`.
 
-Stored weeks are not in chronological order: a holiday of week 1 can be made up in week 13.
+Stored weeks are not in chronological order: a holiday of week 1 can be made up in week 13. The weeks that a request
+states are never stored weeks; `requested_dates.resolve_dates` converts them.
 """
 
 from collections.abc import Iterable, Sequence
@@ -56,6 +57,7 @@ _CALENDAR_PROBLEMS: Final = {
     "exchange_outside": "the classes of {name} cannot meet on {day}, which is not within the term, {first} to {last}",
     "exchange_same": "the classes of {name} cannot meet on the day of that break, {day}; choose another date",
     "exchange_twice": "the breaks {name} and {other} both use {day} to move their classes; choose another date",
+    "exchange_break": "the classes of {name} cannot meet on {day}, in the break {other}; shorten or divide that break",
     "no_break": "no break begins on {day}",
 }
 
@@ -237,6 +239,27 @@ class TermCalendar:
     def is_exchanged(self, day: date) -> bool:
         return self.exchanged_date(day) != day
 
+    def exchange_spans(self, spans: Iterable[Span]) -> list[Span]:
+        """Convert meetings from their dates' own weeks and weekdays to the stored ones, or back. Order is not kept."""
+        spans = list(spans)
+        for dates in self.exchanges:
+            one, other = ((day.weekday(), 1 << self.week_of(day) - 1) for day in dates)
+            exchanged = []
+            for start, end, weeks in spans:
+                for (weekday, week), (new_weekday, new_week) in ((one, other), (other, one)):
+                    if start // SLOTS_A_DAY == weekday and weeks & week:
+                        offset = (new_weekday - weekday) * SLOTS_A_DAY
+                        exchanged.append((start + offset, end + offset, new_week))
+                        weeks &= ~week
+                if weeks:
+                    exchanged.append((start, end, weeks))
+            spans = exchanged
+        return spans
+
+    def days_in_weeks(self, weeks: Weeks) -> Times:
+        """Return the whole days of some weeks, as people count them."""
+        return ALWAYS.on_days(self._exchange_days((weeks,) * len(DAYS)))
+
     def without_breaks(self) -> TermCalendar:
         """Return the calendar without breaks, and therefore without exchanges: stored times may get other dates."""
         return TermCalendar(self.first, self.last) if self.breaks else self
@@ -347,22 +370,10 @@ class TermCalendar:
         return start + timedelta(days=(weekday - start.weekday()) % len(DAYS), weeks=week - 1)
 
     def _exchange_times(self, times: Times) -> Times:
-        """Move the times of each exchanged date to the other date. Doing so twice restores them."""
-        for dates in self.exchanges:
-            one, other = ((day.weekday(), 1 << self.week_of(day) - 1) for day in dates)
-            spans = []
-            for start, end, weeks in times.spans:
-                for (weekday, week), (new_weekday, new_week) in ((one, other), (other, one)):
-                    if start // SLOTS_A_DAY == weekday and weeks & week:
-                        offset = (new_weekday - weekday) * SLOTS_A_DAY
-                        spans.append((start + offset, end + offset, new_week))
-                        weeks &= ~week
-                spans.append((start, end, weeks))
-            times = Times.of_spans(spans)
-        return times
+        return Times.of_spans(self.exchange_spans(times.spans)) if self.exchanges else times
 
     def _exchange_days(self, weeks_by_day: Sequence[Weeks]) -> tuple[Weeks, ...]:
-        """Like `_exchange_times`, for whole days."""
+        """Like `exchange_spans`, for whole days."""
         weeks = list(weeks_by_day)
         for dates in self.exchanges:
             places = [(day.weekday(), 1 << self.week_of(day) - 1) for day in dates]

@@ -11,6 +11,7 @@ from functools import cache
 from typing import TypeAlias
 
 from projections.rooms.domain.catalog import ALL_ROOMS, positions_in
+from projections.rooms.domain.exchange_obstacles import find_misplaced_closure
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.shared_rooms import translate_room_mask
 from projections.rooms.domain.term_calendar import TermCalendar, times_within_term
@@ -94,12 +95,17 @@ def _applies_between(calendar: TermCalendar, times: Times, first: date, last: da
 def _calendar_of_change(term: TermRoomHistory, change: ClosureChange, latest_calendar: TermCalendar) -> TermCalendar:
     """Return the calendar that dates a change: usually the latest, because a closure grows and shrinks with its term.
 
-    Week 1 can move once all limited closures are lifted, which must not shift their dates.
+    Week 1 can move, and days can be exchanged, once limited closures are lifted. That must not shift their dates.
     """
     calendar = term.calendar_at(change.seq)
-    if calendar is None or change.scope == ALWAYS or calendar.week_one_start == latest_calendar.week_one_start:
+    if calendar is None or change.scope == ALWAYS:
         return latest_calendar
-    return calendar
+    moves_week_one = calendar.week_one_start != latest_calendar.week_one_start
+    return (
+        calendar
+        if moves_week_one or find_misplaced_closure(change.scope, calendar, latest_calendar)
+        else latest_calendar
+    )
 
 
 def _selected_rooms(

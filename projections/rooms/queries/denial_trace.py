@@ -3,7 +3,6 @@
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from datetime import timedelta
 from typing import Final
 
 from es.name_validation import fold_for_search
@@ -11,6 +10,7 @@ from projections.rooms.domain.ended_meetings import meetings_ending_in, times_be
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.origin import replaced_seqs
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
+from projections.rooms.domain.real_week import start_of_week
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CONFIRMED, DENIED
@@ -182,7 +182,7 @@ def _period_in_force(booking: Booking, calendar: TermCalendar) -> Times:
     if booking.is_undone:
         meetings &= _kept_by_undo(booking) | booking.to_state().meetings
     for day, _, _ in booking.dated_times(meetings).occurrences()[:1]:
-        period |= calendar.days(day - timedelta(day.weekday() if day < today else 0))
+        period |= calendar.days(start_of_week(day) if day < today else day)
     undo_seq = booking.dismissed_seq or booking.ended_seq
     return period - _times_from(booking, undo_seq, calendar) if booking.is_undone else period
 

@@ -220,7 +220,7 @@ class EventFilter:
             old_calendar = term.calendar_at(seq - 1)
             calendar = term.calendar_at(seq)
             if old_calendar is not None and calendar is not None:
-                return _has_classes(old_calendar, self._day) != _has_classes(calendar, self._day)
+                return _whose_classes(old_calendar, self._day) != _whose_classes(calendar, self._day)
         if event_type == TermRelisted.__name__ and self.room is not None and self._day is None:
             return bool(self.room_differences(term, seq))
         return False
@@ -256,5 +256,6 @@ def _overlapping_positions(term: TermRoomHistory, rooms: Sequence[str] | None) -
     return {*positions} | {other for other, other_bits in enumerate(bits) if other_bits & mask}
 
 
-def _has_classes(calendar: TermCalendar, day: date) -> bool:
-    return day in calendar and calendar.break_on(day) is None
+def _whose_classes(calendar: TermCalendar, day: date) -> date | None:
+    """Return the date whose classes meet on a day, which is usually the day itself, or None if it has no classes."""
+    return calendar.exchanged_date(day) if day in calendar and calendar.break_on(day) is None else None

@@ -162,7 +162,8 @@ class FormerMeetings:
         calendar = self._calendar
 
         def meets(version: _BookingVersion, weeks_later: int) -> bool:
-            return slot in version.slots_on(calendar, day + timedelta(weeks=weeks_later))
+            other_day = calendar.date_of(calendar.week_of(day) + weeks_later, calendar.stored_weekday(day))
+            return slot in version.slots_on(calendar, other_day if weeks_later else day)
 
         if old.is_single_date:
             return True
@@ -282,13 +283,21 @@ class FormerMeetings:
 def slots_lost_to_breaks(
     calendar: TermCalendar, earlier_versions: Iterable[Booking], denied_times: Times
 ) -> Iterator[tuple[date, MeetingSlot]]:
-    """Yield the meetings that a booking had when their days became breaks.
+    """Yield the meetings that a booking had when their days became breaks, or got the classes of another day.
 
     `earlier_versions` are the booking before each change of its term's dates, oldest first.
     """
     days: list[date] = []
     for first, last, *_ in calendar.breaks:
         days += (first + timedelta(offset) for offset in range((last - first).days + 1))
+    earlier_versions = list(earlier_versions)
+    calendars = [calendar, *filter(None, (booking.calendar for booking in earlier_versions))]
+    days += (target for each in calendars for _, target in each.exchanges)
+
+    def had_other_classes(earlier: TermCalendar, day: date) -> bool:
+        is_changed = calendar.break_on(day) or earlier.exchanged_date(day) != calendar.exchanged_date(day)
+        return bool(is_changed) and day in earlier and not earlier.break_on(day)
+
     last_versions: dict[date, tuple[_BookingVersion, TermCalendar]] = {}
     for booking in earlier_versions:
         earlier = booking.calendar
@@ -296,7 +305,7 @@ def slots_lost_to_breaks(
         version = _build_version(booking)
         if booking.state == DENIED:
             version = version._replace(times_by_room=((None, denied_times),))
-        last_versions |= {day: (version, earlier) for day in days if day in earlier and not earlier.break_on(day)}
+        last_versions |= {day: (version, earlier) for day in days if had_other_classes(earlier, day)}
     for day, (version, earlier) in last_versions.items():
         remaining = version.slots_on(calendar, day)  # a booking for particular dates ignores breaks
         yield from ((day, slot) for slot in version.slots_on(earlier, day) if slot not in remaining)

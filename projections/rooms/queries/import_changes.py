@@ -27,6 +27,7 @@ from projections.rooms.queries.import_questions import is_question_event, questi
 from projections.rooms.queries.undo import (
     UndoRefused,
     build_reversal_to_state,
+    is_outdated_by_exchange,
     state_in_current_term,
     state_without_later_questions,
     with_ended_meetings,
@@ -219,7 +220,8 @@ class _ImportReader:
         first_seq = next((seq for seq in booking.revision_seqs if seq in self.seqs), None)
         if first_seq is None or not self._undo_seqs.isdisjoint(booking.revision_seqs):
             return
-        if (ended_seq and ended_seq not in self.seqs) or self._is_changed_since_import(booking):
+        is_changed = (ended_seq and ended_seq not in self.seqs) or self._is_changed_since_import(booking)
+        if is_changed or is_outdated_by_exchange(booking.at(first_seq - 1)):
             yield _build_change(UndoAction.REVERSE, booking, Obstacle.CHANGED_SINCE)
             return
         yield from self._reversal_of_corrections(booking, first_seq)

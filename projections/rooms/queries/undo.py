@@ -11,6 +11,7 @@ from projections.rooms.domain.attribution import LINK, OIDC, PROXY, Attribution
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.ended_meetings import altered_past_meetings, meetings_ending_in, times_between
+from projections.rooms.domain.exchange_obstacles import find_exchange_obstacle, find_misplaced_closure
 from projections.rooms.domain.meeting_times import Hours, is_weekly
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.partial_undo import keep_ended_meetings, keep_past_instructors, without_changes_during
@@ -151,6 +152,7 @@ def inverse_of(
     whole_scopes = closure_reversal.scopes
     whole_command = _build_command(base, term.catalog, whole_reversals, whole_scopes)
     _check_week_numbers(history, term, seq, whole_command)
+    _check_exchanges(history, term, seq, steps, whole_scopes)
     try:
         reversals = [_without_ended_meetings(reversal, period) for reversal in whole_reversals]
     except InvalidDates as error:
@@ -263,6 +265,27 @@ def _check_week_numbers(history: RequestHistory, term: TermRoomHistory, seq: int
     has_weeks = has_weeks or any(amendment.schedule or amendment.assignments for amendment in command.amendments)
     if has_weeks and old_calendar and calendar and old_calendar.week_one_start != calendar.week_one_start:
         raise _conflict_error(seq, term.date_change_seqs[-1], "moved week 1 of the term")
+
+
+def _check_exchanges(
+    history: RequestHistory, term: TermRoomHistory, seq: int, steps: Iterable[BookingStep], scopes: ClosureScopes
+) -> None:
+    """Raise UndoRefused if days have been exchanged since event `seq`, and the undo would restore the wrong one."""
+    old_calendar = term.calendar_at(seq)
+    calendar = term.calendar_at(history.seq)
+    if old_calendar is None or calendar is None or old_calendar.exchanges == calendar.exchanges:
+        return
+    moves_closure = any(find_misplaced_closure(times, old_calendar, calendar) for _, times in scopes.values())
+    if moves_closure or any(is_outdated_by_exchange(step.before) for step in steps):
+        raise _conflict_error(seq, term.date_change_seqs[-1], "exchanged the classes of two days")
+
+
+def is_outdated_by_exchange(former: Booking) -> bool:
+    """Return whether an earlier state of a booking would be on a wrong date with the term's present exchanges."""
+    calendar = former.term.calendar_at(former.history.seq)
+    if calendar is None:
+        return False
+    return find_exchange_obstacle(former.to_state(), former.calendar or calendar.without_breaks(), calendar) is not None
 
 
 def build_reversal_to_state(

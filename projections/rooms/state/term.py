@@ -78,8 +78,10 @@ def _splits_from_plain(plain_data: Iterable[Any]) -> Iterator[tuple[TransactionK
 
 
 def _keeps_all_dates(old: TermCalendar | None, new: TermCalendar) -> bool:
-    """Return whether a new calendar has every day of the old one, in the week with the same number."""
-    return old is not None and old.week_one_start == new.week_one_start and old.first in new and old.last in new
+    """Return whether a new calendar has every day of the old one, under the same stored week and weekday."""
+    if old is None or old.exchanges != new.exchanges:
+        return False
+    return old.week_one_start == new.week_one_start and old.first in new and old.last in new
 
 
 class OccupancyCounts(NamedTuple):

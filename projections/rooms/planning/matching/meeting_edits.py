@@ -22,6 +22,7 @@ from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import Hours, is_weekly
 from projections.rooms.domain.periods import Times
+from projections.rooms.domain.real_week import real_weekday
 from projections.rooms.domain.requested_dates import resolve_dates, week_numbering_calendar
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.series import Series, dated_span_of, match_dormant_cancellations, pair_meetings
@@ -210,12 +211,12 @@ def meetings_overlap(meetings: Iterable[Occurrence], others: Iterable[Occurrence
 
 def _skips_date(listed: Meetings, day: date) -> bool:
     """Return whether a list has a date's weekday both before and after it, and so records a cancellation itself."""
-    days = [meeting.day for meeting in listed if meeting.day.weekday() == day.weekday()]
+    days = [meeting.day for meeting in listed if real_weekday(meeting.day) == real_weekday(day)]
     return bool(days) and min(days) < day < max(days)
 
 
 def _weekly_hours(meeting: Occurrence) -> tuple[int, int, int]:
-    return meeting.day.weekday(), meeting.start, meeting.end
+    return real_weekday(meeting.day), meeting.start, meeting.end
 
 
 def _recurring_hours(meetings: Iterable[Occurrence]) -> set[tuple[int, int, int]]:

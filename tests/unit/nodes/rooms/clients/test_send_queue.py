@@ -60,6 +60,9 @@ def test_send_queue_looks_ahead_only_a_limited_number_of_requests():
     assert rounds(requests[:1] + requests[2:])[0] == [0, LOOKAHEAD]
 
 
-def test_dated_request_waits_for_a_weekly_request_on_the_same_weekday_and_hours():
+def test_dated_request_waits_for_a_weekly_request_at_the_same_hours_of_any_weekday():
+    """The exam's date may have Tuesday's classes."""
     monday_exam = request(2, fit=Requirements(dates=(("2027-03-15", 9 * 60, 10 * 60),)))
-    assert rounds([request(1, EARLY), monday_exam, request(3, TUESDAY), request(4, LATE)]) == [[0, 2, 3], [1]]
+    assert rounds([request(1, EARLY), monday_exam, request(3, TUESDAY), request(4, LATE)]) == [[0, 3], [1], [2]]
+    tuesday_exam = request(3, fit=Requirements(dates=(("2027-03-16", 9 * 60, 10 * 60),)))
+    assert rounds([monday_exam, tuesday_exam]) == [[0, 1]]

@@ -148,6 +148,17 @@ def test_refused_term_dates_are_translated():
     assert conflict == "Exam y Algebra usarían A-1 a la vez el 2026-09-07 a las 09:00."
 
 
+def refused_exchanges():
+    exchange = SetTermDates("d", TERM, ANA, pauses=(("2026-10-12", "2026-10-12", "Holiday", "2026-10-13"),))
+    campus = FallCampus(40, 40)
+    campus.book("Exam", dates=(("2026-10-13", 480, 600),))
+    yield reply(campus, exchange)
+    campus.correct(closes=("A-2",), first="2026-10-13", last="2026-10-13")
+    yield reply(campus, exchange)
+    campus.set_log_time("2026-10-14 09:00")
+    yield reply(campus, exchange)
+
+
 def refused_by_other_bookings():
     campus = SpringCampus()
     campus.book("algebra", seats=15)
@@ -201,7 +212,7 @@ def test_every_reason_code_is_documented_with_its_values():
     page = (REPOSITORY / "docs/reference/zeromq.md").read_text(encoding="utf-8")
     page += (REPOSITORY / "docs/internals/server-protocol.md").read_text(encoding="utf-8")
     replies = *refused_dates(), *refused_by_other_bookings(), *overtaken_releases(), stale_room_list()
-    replies += (*refused_reinstatements(), overtaken_reopening())
+    replies += (*refused_reinstatements(), overtaken_reopening(), *refused_exchanges())
     reasons = [refusal[1:3] for refusal in REFUSALS] + [(res.reason.code, res.reason.values) for res in replies]
     assert {code for code, _ in reasons} == set(ReasonCode)
     for code, values in reasons:
