@@ -50,7 +50,7 @@ POSITION_HEADER: Final = "Aulario-Position"
 UNCONFIRMED_HEADER: Final = "Aulario-Unconfirmed-Since"
 UNCONFIRMED_REASON_HEADER: Final = "Aulario-Unconfirmed-Reason"
 
-_POLLED_PATHS: Final = (READY_PATH, f"{API_PATH}/day", public_timetable.PATH)
+_POLLED_PATHS: Final = (READY_PATH, f"{API_PATH}/day", f"{API_PATH}/days", public_timetable.PATH)
 _POLLED_PREFIXES: Final = (FEED_PATH, f"{public_timetable.PATH}/", f"/{CHAT}/")
 _UNPLANNED_FORMS: Final = (
     sessions.SIGN_IN, sessions.SIGN_OUT, sessions.LANGUAGE, access.PATH, access.TOKENS_PATH, calendars.PATH,

@@ -82,7 +82,9 @@ class Dispatcher:
             if arguments["call"].person.is_requester and not endpoint.allows_requesters:
                 raise forbidden_error("a requester's token may only make, list and cancel its own requests")
             if arguments["call"].is_visitor and not endpoint.allows_visitors:
-                raise forbidden_error("a visitor's token may only read /day, /rooms and /meetings; use another token")
+                raise forbidden_error(
+                    "a visitor's token may only read /day, /days, /rooms and /meetings; use another token"
+                )
         parse = self._cached_parse_parameters if is_short else self._parse_parameters
         if (parameters := parse(method, path, query)) is not None:
             arguments["parameters"] = parameters

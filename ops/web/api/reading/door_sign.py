@@ -1,4 +1,4 @@
-"""GET /day: what a door sign shows."""
+"""GET /day and /days: what a door sign shows, for a room or for each room of a building."""
 
 import datetime as dt
 from collections.abc import Mapping, Sequence
@@ -17,14 +17,14 @@ from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import invalid_field_error, not_found_error
 from ops.web.api.reading.common_parameters import DisplayName, TermState, select_term
 from ops.web.views.booking_limits import terms_being_prepared
+from ops.web.views.building_rooms import find_building_rooms
+from ops.web.views.now_and_next import LOOK_AHEAD, coming_days, now_and_next, slot_start_s
 from projections.rooms.domain.catalog import Room
-from projections.rooms.domain.meeting_times import SLOT_MINUTES
 from projections.rooms.domain.term_calendar import YEARS, TermCalendar
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.placements import DatedMeeting, PlacementQuery
 from projections.rooms.queries.visibility import Reader
 
-_AHEAD: Final = dt.timedelta(days=7)
 _CACHED_MAX: Final = 4_096
 
 Moment = Annotated[dt.datetime, Meta(tz=True)]
@@ -32,6 +32,12 @@ Moment = Annotated[dt.datetime, Meta(tz=True)]
 
 class DayQuery(Input):
     room: Name
+    date: Annotated[dt.date | None, Meta(description="By default, today in the cluster's time zone.")] = None
+    term: Annotated[Name | None, Meta(description="By default, the terms that contain the date.")] = None
+
+
+class BuildingDayQuery(Input):
+    building: Name
     date: Annotated[dt.date | None, Meta(description="By default, today in the cluster's time zone.")] = None
     term: Annotated[Name | None, Meta(description="By default, the terms that contain the date.")] = None
 
@@ -62,13 +68,18 @@ class Day(Struct):
     classes_meet_on: Annotated[dt.date, Meta(description="The date of this holiday's classes.")] | UnsetType = UNSET
 
 
+class BuildingDay(Struct):
+    building: Annotated[str, Meta(description="The building's current name.")]
+    rooms: list[Day]
+
+
 class _CachedDay(NamedTuple):
     """A computed response, which is valid until the next time slot or an event that affects one of the rooms."""
 
     day: Day
     rooms_by_term: Mapping[str, Sequence[str]]
     seq: int
-    slot: float
+    slot: int
 
 
 class _DayCache:
@@ -83,7 +94,7 @@ class _DayCache:
         hidden_terms = None if reader.is_staff else frozenset(terms_being_prepared(history))
         key = (query.term, query.room, query.date, hidden_terms)
         now = time_zone.now()
-        slot = now.timestamp() // (60 * SLOT_MINUTES)  # meetings and days begin and end only between slots
+        slot = slot_start_s(now)
         sign = self._cached_days.get(key)
         if sign is None or sign.slot != slot or self._is_outdated(sign):
             day, rooms_by_term = await self._compute_day(query, now, reader)
@@ -105,10 +116,7 @@ class _DayCache:
         api = self._api
         today = now.date()
         date = query.date or today
-        next_days = [today + dt.timedelta(days) for days in range(_AHEAD.days + 1)]
-        names_by_day = {
-            day: [query.term] if query.term else _visible_terms_on(api, day, reader) for day in (date, *next_days)
-        }
+        names_by_day = _term_names_by_day(api, query, today, reader)
         default = query.term or api.room_maps.default_term
         rooms = await _find_room_in_terms(api, query.room, (*chain.from_iterable(names_by_day.values()), default))
         # A term that lacks the room says nothing about it.
@@ -122,11 +130,12 @@ class _DayCache:
             for meeting in meetings:
                 meeting.faculty, meeting.seats = UNSET, None
         meetings.sort(key=lambda meeting: (meeting.start, meeting.end))
+        in_progress, next_meeting = now_and_next(meetings, now)
         day = Day(
             room=next(room.id for _, room in rooms.values()),
             date=date,
-            now=next((meeting for meeting in meetings if meeting.start <= now < meeting.end), None),
-            next=next((meeting for meeting in meetings if now < meeting.start <= now + _AHEAD), None),
+            now=in_progress[0] if in_progress else None,
+            next=next_meeting,
             classes=[meeting for meeting in meetings if meeting.start.date() == date],
             term=terms_by_day[date][0],
         )
@@ -137,11 +146,39 @@ class _DayCache:
 
 async def get_day(call: Call, parameters: DayQuery) -> Day:
     """Return a room's meetings on one date, with the current and the next meeting."""
+    _check_date_and_term(call, parameters)
+    return await call.api.get_service(_DayCache).day(parameters, call.person.reader)
+
+
+async def get_building_day(call: Call, parameters: BuildingDayQuery) -> BuildingDay:
+    """Return the response of `/day` for each room of a building."""
+    _check_date_and_term(call, parameters)
+    api = call.api
+    reader = call.person.reader
+    names_by_day = _term_names_by_day(api, parameters, time_zone.today(), reader)
+    terms = [*chain.from_iterable(names_by_day.values()), api.term(parameters.term)]
+    hidden_terms = () if reader.is_staff else terms_being_prepared(api.history)
+    building, rooms = find_building_rooms(api.history, api.room_maps, parameters.building, terms, hidden_terms)
+    if not rooms:
+        raise not_found_error("building", parameters.building)
+    cache = api.get_service(_DayCache)
+    days = [await cache.day(DayQuery(room.id, parameters.date, parameters.term), reader) for room in rooms]
+    return BuildingDay(building, days)
+
+
+def _check_date_and_term(call: Call, parameters: DayQuery | BuildingDayQuery) -> None:
     if parameters.date is not None and parameters.date.year not in YEARS:
         raise invalid_field_error("date", f"expected a date in the years {YEARS[0]} to {YEARS[-1]}")
     if parameters.term is not None:
         call.require_visible_term(parameters.term)
-    return await call.api.get_service(_DayCache).day(parameters, call.person.reader)
+
+
+def _term_names_by_day(
+    api: ApiContext, query: DayQuery | BuildingDayQuery, today: dt.date, reader: Reader
+) -> dict[dt.date, list[str]]:
+    """Return the terms to read for the requested date, and for each of the coming days."""
+    days = (query.date or today, *coming_days(today))
+    return {day: [query.term] if query.term else _visible_terms_on(api, day, reader) for day in days}
 
 
 def _add_exchanged_date(day: Day, calendar: TermCalendar) -> None:
@@ -177,9 +214,9 @@ def _room_meetings(
     if not term.is_opened:
         return []
     placements = PlacementQuery(history, term.name)
-    meetings = placements.meetings_in(room.id, today, today + _AHEAD)
+    meetings = placements.meetings_in(room.id, today, today + LOOK_AHEAD)
     for day in days:
-        if not today <= day <= today + _AHEAD:
+        if not today <= day <= today + LOOK_AHEAD:
             meetings += placements.meetings_in(room.id, day, day)
     return [_build_day_meeting(history, term.name, meeting) for meeting in meetings if meeting.day in days]
 
@@ -201,4 +238,7 @@ def _build_day_meeting(history: RequestHistory, term: str, meeting: DatedMeeting
     )
 
 
-ENDPOINTS: Final = (Endpoint("GET", "/day", get_day, errors=(404,), allows_visitors=True),)
+ENDPOINTS: Final = (
+    Endpoint("GET", "/day", get_day, errors=(404,), allows_visitors=True),
+    Endpoint("GET", "/days", get_building_day, errors=(404,), allows_visitors=True),
+)

@@ -1,4 +1,4 @@
-"""/horario: the day grid, the dated week, the search and the guide for visitors, if `[web] public_timetable` is set.
+"""/horario: the day grid, week, search, corridor screens and guide for visitors, if `[web] public_timetable` is set.
 
 Everything that these pages need is under the same path, so that a proxy opens only that one.
 """
@@ -8,6 +8,7 @@ from functools import partial
 from mimetypes import guess_type
 from pathlib import Path
 from typing import Any, Final
+from zlib import crc32
 
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
@@ -18,6 +19,7 @@ from ops.web import server
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages import manual
 from ops.web.rooms.pages.schedules.calendars import refusal_until_log_is_read
+from ops.web.rooms.pages.schedules.corridor_screen import CorridorScreens
 from ops.web.rooms.pages.schedules.dated_week import render_week_page
 from ops.web.rooms.pages.schedules.day import render_day_page
 from ops.web.rooms.pages.schedules.public_calendar import render_calendar_file
@@ -34,6 +36,8 @@ from projections.rooms.queries.visibility import VISITOR
 
 PATH: Final = "/horario"
 VISITORS: Final = Audience(PATH, f"{PATH}/semana", VISITOR, layout="rooms/public.html", static_path=f"{PATH}/static")
+SCREEN_PATH: Final = f"{PATH}/pantalla"
+SCREEN_RETRY_S: Final = 20
 
 _ROOMS_STATIC: Final = Path(__file__).parents[2] / "static"
 _FILES: Final = {
@@ -43,6 +47,8 @@ _FILES: Final = {
     "rooms/manual.css": _ROOMS_STATIC / "manual.css",
     "rooms/schedule.css": _ROOMS_STATIC / "schedule.css",
     "rooms/schedule.js": _ROOMS_STATIC / "schedule.js",
+    "rooms/screen.css": _ROOMS_STATIC / "screen.css",
+    "rooms/screen.js": _ROOMS_STATIC / "screen.js",
     "rooms/timetable.js": _ROOMS_STATIC / "timetable.js",
 }
 
@@ -64,6 +70,8 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
     parts = VersionedCache(data_version, PARTS_BYTES_MAX)
     pages = VersionedCache(page_version, PAGES_BYTES_MAX)
     files = {name: _read_static_file(path) for name, path in _FILES.items()}
+    screen_version = crc32(files["rooms/screen.js"].body, crc32(files["rooms/screen.css"].body))
+    screens = CorridorScreens(follower, map_builder, VISITORS, str(screen_version))
 
     def build_page_route(path: str, view: ScheduleView, shared_sections_max: int = 0) -> PageRoute:
         """Cache a whole page unless it has more sections, and so is one student's own."""
@@ -86,6 +94,9 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         render = partial(render_calendar_file, request, follower.history, map_builder, VISITORS, parts)
         return refusal_until_log_is_read(follower) or await _render_in_turn(request, render)
 
+    async def serve_screen(request: Request) -> Response:
+        return await _render_in_turn(request, partial(screens.render, request))
+
     async def serve_guide(request: Request) -> Response:
         return await _render_in_turn(request, partial(manual.render_student_guide, request, VISITORS))
 
@@ -101,6 +112,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         build_page_route(VISITORS.week_path, partial(render_week_page, cache=parts), shared_sections_max=1),
         PageRoute(f"{VISITORS.week_path}.ics", serve_calendar, Access.PUBLIC),
         build_page_route(f"{PATH}/buscar", partial(render_search_page, cache=parts)),
+        PageRoute(SCREEN_PATH, serve_screen, Access.PUBLIC),
         PageRoute(PATH + manual.PATH, serve_guide, Access.PUBLIC),
         PageRoute(PATH + manual.PATH + "/{name:path}", serve_guide, Access.PUBLIC),
         PageRoute(f"{PATH}/idioma", set_language_cookie, Access.PUBLIC, methods=["POST"]),
@@ -119,4 +131,8 @@ def _read_static_file(path: Path) -> Response:
 
 
 def render_error(request: Request, **values: Any) -> Response:
-    return server.render_template(request, "rooms/public_error.html", audience=VISITORS, **values)
+    response = server.render_template(request, "rooms/public_error.html", audience=VISITORS, **values)
+    # A screen that is switched on during an outage has no script yet, and nobody to reload it.
+    if request.scope["path"] == SCREEN_PATH and response.status_code >= 500:
+        response.headers["Refresh"] = str(SCREEN_RETRY_S)
+    return response
