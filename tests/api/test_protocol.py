@@ -46,6 +46,7 @@ def test_the_documented_enumerations_are_complete():
     ("/rooms?term=1999", 404, "term"),
     ("/rooms?building=Z", 404, "building"),
     ("/day?room=Z", 404, "room"),
+    ("/days?building=Z", 404, "building"),
     ("/meetings?program=Alchemy", 404, "program"),
     ("/calendar.ics?room=Z", 404, "room"),
     ("/requests?faculty=99", 404, "faculty"),

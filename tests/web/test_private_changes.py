@@ -42,6 +42,7 @@ QUERIES = [
     "q=a&" + "&".join(f"grupo={name}" for name in NAMES),
     "q=a&grupo=Secret A2",
     "docente=Dr Secret",
+    "edificio=A",
 ]
 """Every public route gets each of these, so a new route is compared without being listed."""
 PATHS_WITHOUT_SCHEDULES = "/entrar", "/horario/ayuda", "/horario/guardado", "/horario/static", "/horario/none"

@@ -20,6 +20,7 @@ TOO_LONG = LONGEST + "x"
 PUBLIC_PARAMETERS = {
     "/horario": ("q", "aula", "edificio", "puestos", "necesita", "desde", "hasta", "pagina", "periodo", "fecha"),
     "/horario/buscar": ("q", "de", "grupo"),
+    "/horario/pantalla": ("aula", "edificio", "idioma"),
     "/horario/semana": ("aula", "programa", "grupo"),
     "/horario/semana.ics": ("aula", "programa", "grupo"),
     "/entrar": ("to",),

@@ -56,6 +56,7 @@ WITHOUT_SESSION = {
     "GET /horario/semana",
     "GET /horario/semana.ics",
     "GET /horario/buscar",
+    "GET /horario/pantalla",
     "GET /horario/ayuda",
     "GET /horario/ayuda/{name:path}",
     "GET /horario/{rest:path}",

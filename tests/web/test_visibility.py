@@ -150,9 +150,10 @@ class Reading:
                     self.fetch(f"{url}?{urlencode(query)}")
 
     def read_api(self, last_seq):
+        queries_by_path = {"/day": [{"room": room} for room in ROOMS], "/days": [{"building": "A"}]}
         for endpoint in ENDPOINTS:
             if endpoint.method == "GET":
-                for query in ({"room": room} for room in ROOMS) if endpoint.path == "/day" else [{}]:
+                for query in queries_by_path.get(endpoint.path, [{}]):
                     query |= {"date": DAY} if query else {}
                     for url in urls_of(f"/api{endpoint.path}", defaultdict(lambda: ["1"])):
                         self.fetch(f"{url}?{urlencode(query)}")
@@ -274,7 +275,7 @@ def test_a_visitors_token_serves_a_door_sign_and_a_search_and_nothing_else(marke
         for endpoint in ENDPOINTS
     }
     allowed = {path for (_, path), status in statuses.items() if status != 403}
-    assert allowed == {"/day", "/rooms", "/meetings", "/openapi.json"}
+    assert allowed == {"/day", "/days", "/rooms", "/meetings", "/openapi.json"}
     marked.site.run("web", "token", "new", "mixed", "--as", "visitor", "--as", "faculty:1", code=USAGE)
     marked.site.run("web", "link", "--as", "visitor", code=USAGE)
 

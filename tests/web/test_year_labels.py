@@ -48,6 +48,7 @@ PAGES = (
     "/mi-semana/anteriores",
     "/horario",
     "/horario/buscar?q=Talk",
+    "/horario/pantalla?aula=Oak",
     "/horario/semana?aula=Oak",
     "/horario/semana.ics?aula=Oak",
 )

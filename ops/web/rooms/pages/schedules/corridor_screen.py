@@ -107,4 +107,4 @@ def _render_frames(
         "in_words": partial(date_in_words, translate=translate, weekday=True),
     }
     template = get_site_context(request).templates.get_template("rooms/screen_frames.html")
-    return Markup(render_and_free(template, values))  # noqa: S704 - the template escapes its values
+    return Markup(render_and_free(template, values))
