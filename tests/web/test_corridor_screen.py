@@ -7,7 +7,7 @@ import pytest
 from ops.cluster.sign_in_codes import create_sign_in_code
 from ops.web.api.handler_context import ApiContext
 from ops.web.api.tokens import create_token
-from tests.unit.rooms.spring_campus import ROOMS, TODAY, on
+from tests.unit.rooms.spring_campus import ROOMS, TERM, TODAY, on
 from tests.web.public_site import PublicSite, targets_in
 from tests.web.screen_campus import ScreenCampus
 from tests.web.student_campus import parse
@@ -41,7 +41,7 @@ def test_screen_shows_now_next_and_the_rest_of_the_day(campus, set_clock, subjec
     frame = campus.screen(**subject)
     assert entries(frame, "now") == ["8:00–10:00 Algebra A Rings <i>"]
     assert entries(frame, "next") == ["10:00–11:00 Latin B"]
-    assert entries(frame, "later") == ["14:00–15:00 Chess C"]
+    assert entries(frame, "later") == ["14:00–15:00 Chess C" if "aula" in subject else "14:00 Chess C"]
     set_clock(f"{TODAY} 15:00")
     frame = campus.screen(**subject)
     assert entries(frame, "now") == entries(frame, "later") == []
@@ -54,22 +54,34 @@ def test_cancelled_and_moved_classes_say_so_and_do_not_hide_the_next_class(campu
     frame = campus.screen(aula="A1")
     assert entries(frame, "now") == ["8:00–10:00 Algebra A Moved to A3 Rings <i>"]
     assert entries(frame, "next") == ["10:00–11:00 Latin B Cancelled", "14:00–15:00 Chess C"]
+    campus.amend("Chess C", on(TODAY), cancels=True)
+    frame = campus.screen(aula="A1")
+    assert entries(frame, "next") == ["10:00–11:00 Latin B Cancelled"]
+    assert entries(frame, "later") == ["14:00–15:00 Chess C Cancelled"]
 
 
 def test_closed_room_says_so_without_the_reason(campus):
     campus.correct(closes=("A2",), **on(TODAY))
-    assert entries(campus.screen(aula="A2"), "now") == ["all day Closed"]
+    assert entries(campus.screen(aula="A2"), "now") == ["Closed all day"]
     assert campus.screen(edificio="A").find(".idle").text() == "Nothing scheduled: A3"
 
 
-def test_break_is_named_unless_an_overlapping_term_has_classes(campus, set_clock):
+def test_break_is_named_with_its_term_if_an_overlapping_term_has_classes(campus, set_clock):
     set_clock("2027-03-24 09:00")
-    assert "Spring break: no weekly classes." in campus.screen(edificio="A").text()
+    assert campus.screen(edificio="A").text(".date b") == "Spring break: no weekly classes."
     campus.set_dates("short", "2027-03-22", "2027-04-02")
     campus.add("Intensive A", "WE 09:00-09:30", term="short", seats=50)
     frame = campus.screen(edificio="A")
     assert entries(frame, "now") == ["9:00–9:30 Intensive A"]
-    assert "break" not in frame.text()
+    assert frame.text(".date b") == "Only in term spring: Spring break: no weekly classes."
+
+
+def test_exchanged_day_names_and_shows_the_classes_of_its_holiday(campus, set_clock):
+    campus.set_dates(TERM, "2027-02-22", "2027-04-09", (("2027-03-17", "2027-03-17", "Holiday", "2027-03-19"),))
+    set_clock("2027-03-19 09:00")
+    frame = campus.screen(aula="A1")
+    assert frame.text(".date") == "Friday, March 19 · Wednesday's classes (March 17)."
+    assert entries(frame, "now") == ["8:00–10:00 Algebra A Rings <i>"]
 
 
 def test_address_works_between_terms_and_in_the_next_one_once_it_is_published(campus, set_clock):
@@ -105,6 +117,12 @@ def test_screen_without_a_timetable_keeps_refreshing(campus):
     reply = campus.get("/pantalla", aula="A1")
     assert (reply.status, parse(reply).find("#screen h1").text()) == (404, "The timetable has not been published yet")
     assert "screen.js" in reply.text and "Algebra" not in reply.text
+
+
+def test_error_page_at_a_screens_address_reloads_itself(campus, monkeypatch):
+    monkeypatch.setattr("ops.web.render_throttle.WAITING_MAX", 0)
+    reply = campus.get("/pantalla", aula="A1")
+    assert (reply.status, b"refresh" in dict(reply.headers)) == (503, True)
 
 
 def test_address_chooses_the_language_and_a_session_changes_nothing(campus, tmp_path):

@@ -9,6 +9,7 @@ from starlette.exceptions import HTTPException
 
 from ops.config import time_zone
 from ops.services.timetable import UnknownName, resolve_room
+from ops.text.breaks import day_note_sentence
 from ops.text.translations import Translations
 from ops.web.views.building_rooms import find_building_rooms
 from ops.web.views.links import ROOM
@@ -123,12 +124,13 @@ class ScreenFrameBuilder:
         in_progress, _ = now_and_next(entries, moment)
         _, next_meeting = now_and_next(self._coming_meetings(room, moment.date()), moment)
         upcoming = [entry for entry in entries if entry.start > moment]
-        if next_meeting is None:
-            return ScreenRow(room, in_progress, upcoming, later=())
-        # The notices before the next meeting stay beside it, because people are about to come for those classes.
-        soon = [entry for entry in upcoming if entry.start <= next_meeting.start and entry is not next_meeting]
-        later = [entry for entry in upcoming if entry.start > next_meeting.start]
-        return ScreenRow(room, in_progress, [*soon, next_meeting], later)
+        earlier_notices = [entry for entry in upcoming if next_meeting is None or entry.start < next_meeting.start]
+        # People are about to come for a class that was cancelled or moved, so its notice is next as well. A closed
+        # room has a whole day of notices, which would crowd out the other rooms.
+        shown_next = earlier_notices[:1]
+        if next_meeting is not None and len(earlier_notices) <= 1:
+            shown_next.append(next_meeting)
+        return ScreenRow(room, in_progress, shown_next, later=[entry for entry in upcoming if entry not in shown_next])
 
     def _coming_meetings(self, room: Room, today: date) -> Iterator[ScreenEntry]:
         for day in coming_days(today):
@@ -156,12 +158,18 @@ class ScreenFrameBuilder:
         in_session = [builder for builder in builders if builder.schedule.covers(day) and not builder.is_year]
         if not in_session:
             return [self._translate("between_terms.label")]
-        calendars = [builder.schedule.calendar for builder in in_session if self._lists_subject(builder, subject)]
-        breaks = [calendar.break_on(day) if calendar else None for calendar in calendars]
+        notes_by_term = {
+            builder.schedule.term: day_note_sentence(builder.schedule.calendar, day, self._translate)
+            for builder in in_session
+            if self._lists_subject(builder, subject)
+        }
+        notes = set(notes_by_term.values())
+        if len(notes) == 1:
+            return [note for note in notes if note]
         # The classes of an overlapping term may meet during another term's break.
-        if breaks and breaks[0] and all(breaks):
-            return [self._translate("today.term.break", name=breaks[0].name)]
-        return []
+        return [
+            self._translate("screen.term_note", term=term, note=note) for term, note in notes_by_term.items() if note
+        ]
 
     def _lists_subject(self, builder: BlockBuilder, subject: ScreenSubject) -> bool:
         return any(self._find_room(builder.schedule.term, room.id) for room in subject.rooms)
