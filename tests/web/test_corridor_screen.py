@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from nodes.rooms.principals import VISITOR
 from ops.cluster.sign_in_codes import create_sign_in_code
 from ops.web.api.handler_context import ApiContext
 from ops.web.api.tokens import create_token
@@ -32,7 +33,7 @@ def entries(frame, part):
 
 def building_day(campus, monkeypatch, building):
     monkeypatch.setattr(ApiContext, "require_current_data", lambda _: None)  # no process follows a log here
-    token = create_token(campus.site.people, "sign", ["visitor"]).secret
+    token = create_token(campus.site.people, "sign", [VISITOR]).secret
     return json.loads(campus.site.send(f"/api/days?building={building}", authorization=f"Bearer {token}").text)
 
 

@@ -26,7 +26,7 @@ def site(tmp_path_factory):
 
 def advance_until(screen, condition, what):
     def is_met():
-        screen.clock.fast_forward(21_000)
+        screen.clock.fast_forward(2_000)  # a larger step would make each refresh time out
         return condition()
 
     wait_for(is_met, what)

@@ -17,10 +17,23 @@ from tests.web.site import AXE, AXE_CONTEXT, RUN_AXE, new_context
 pytestmark = pytest.mark.slow
 
 REFRESH_S = 21
+FETCH_TIMEOUT_S = 10
 TURN_S = 10
 VISIBLE_ROOMS = """() => [...document.querySelectorAll(".frame:not([hidden]) tbody tr:not([hidden])")]
   .filter((row) => row.getBoundingClientRect().bottom <= document.querySelector("footer").offsetTop + 1)
   .map((row) => row.cells[0].textContent)"""
+TRACK_FETCHES = """{
+  const browserFetch = fetch;
+  window.fetch = (...args) => {
+    const reply = browserFetch(...args).then(async (response) => {
+      const text = await response.text();
+      return { text: () => text };
+    });
+    window.lastFetch = reply.catch(() => null).then(() => null);
+    return reply;
+  };
+}"""
+"""Lets a test wait for a refresh. Otherwise, advancing the clock could make the refresh time out."""
 
 
 class Television:
@@ -34,6 +47,7 @@ class Television:
         self.errors = []
         page.on("pageerror", self.errors.append)
         page.on("console", lambda message: "Content Security" in message.text and self.errors.append(message.text))
+        page.add_init_script(TRACK_FETCHES)
         page.route("**", self._answer)
         page.clock.install(time="2001-01-01")
         page.clock.pause_at("2001-01-02")
@@ -42,15 +56,15 @@ class Television:
         os.environ["AULARIO_NOW"] = moment
         self.page.goto(f"http://localhost/horario/pantalla?{query}")
 
-    def wait(self, seconds):
-        """Advance the clocks of the server and of the device."""
+    def wait(self, seconds=REFRESH_S):
+        """Advance the clocks, and let a refresh that is due finish."""
+        self.advance_clocks(seconds)
+        self.page.evaluate("window.lastFetch")
+
+    def advance_clocks(self, seconds):
         moment = datetime.fromisoformat(os.environ["AULARIO_NOW"]) + timedelta(seconds=seconds)
         os.environ["AULARIO_NOW"] = moment.isoformat()
         self.page.clock.fast_forward(1_000 * seconds)
-
-    def wait_for_refresh(self, seconds=REFRESH_S):
-        with self.page.expect_request("**/pantalla?*"):
-            self.wait(seconds)
 
     def part(self, selector):
         return self.page.locator(f".frame:visible {selector}")
@@ -95,11 +109,11 @@ def test_screen_follows_the_minute_changes_midnight_and_an_upgrade(television):
 
     television.campus.add("Drama D", "WE 12:00-13:00")
     television.campus.amend("Chess C", on(TODAY), cancels=True)
-    television.wait_for_refresh()
+    television.wait()
     expect(television.part(".next")).to_contain_text("Drama D")
     expect(television.part(".later")).to_contain_text("Chess C Cancelled")
 
-    television.wait_for_refresh(14 * 3600 - REFRESH_S - 5)
+    television.wait(14 * 3600 - REFRESH_S - 5)
     expect(page.locator("#clock")).to_have_text("23:59")
     television.wait(5)
     expect(television.part(".date")).to_have_text("Thursday, March 11")
@@ -110,10 +124,10 @@ def test_screen_follows_the_minute_changes_midnight_and_an_upgrade(television):
         return text.replace("const TICK_MS", "document.title = 'Upgraded'; const TICK_MS")
 
     television.edit_reply = upgrade
-    television.wait_for_refresh()
+    television.wait()
     expect(page).to_have_title("Upgraded")
     expect(page.locator("link[rel=stylesheet]")).to_have_count(1)
-    television.wait_for_refresh(9 * 3600)
+    television.wait(9 * 3600)
     expect(television.part(".now")).to_contain_text("Chess C")
 
 
@@ -127,31 +141,31 @@ def test_screen_outlasts_every_kind_of_outage(television, monkeypatch):
         lambda route: route.fulfill(content_type="text/html", body="<h1>Sign in to the guest network</h1>"),
     ):
         television.outage = outage
-        with page.expect_event("requestfinished"):
-            television.wait(REFRESH_S)
+        television.wait()
     expect(notice).to_contain_text("Not updated since March 10, 9:00")
     expect(notice).to_be_visible()
     expect(television.part(".now")).to_contain_text("Algebra A")
 
     television.outage = lambda route: None  # the request gets no answer
-    television.wait_for_refresh()
+    with page.expect_request("**/pantalla?*"):
+        television.advance_clocks(REFRESH_S)
     with page.expect_event("requestfailed"):
-        television.wait(3600)
-    expect(television.part(".now h2")).to_have_text("AT 9:05", use_inner_text=True)
+        television.advance_clocks(FETCH_TIMEOUT_S)
     television.outage = lambda route: route.abort()
-    with page.expect_event("requestfailed"):
-        television.wait(23 * 3600)
+    television.wait(3600)
+    expect(television.part(".now h2")).to_have_text("AT 9:05", use_inner_text=True)
+    television.wait(23 * 3600)
     expect(television.part(".entry")).to_have_count(0)
     expect(notice).to_be_visible()
 
     television.outage = None
-    television.wait_for_refresh()
+    television.wait()
     expect(television.part(".now")).to_contain_text("Chess C")
     expect(notice).to_be_hidden()
 
     lost_at_us = int(datetime.fromisoformat("2027-03-11 09:02Z").timestamp() * 1e6)
     monkeypatch.setattr(rooms_app, "_follower_freshness", lambda _: Freshness("silent", lost_at_us))
-    television.wait_for_refresh()
+    television.wait()
     expect(notice).to_be_visible()
     expect(notice).to_contain_text("Not updated since March 11")
 
