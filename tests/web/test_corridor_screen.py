@@ -1,4 +1,4 @@
-"""What a corridor screen shows, and the API's day of a building."""
+"""The content of corridor screens, and the API's day of a building."""
 
 import json
 

@@ -1,4 +1,4 @@
-"""What is on now and next in a room, for door signs and corridor screens."""
+"""Select a room's current and next meeting, for door signs and corridor screens."""
 
 from collections.abc import Iterable
 from datetime import date, datetime, timedelta

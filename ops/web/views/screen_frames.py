@@ -1,4 +1,4 @@
-"""What a corridor screen shows at one moment. It arranges the public timetable's blocks, and adds nothing to them."""
+"""Arrange the public timetable's blocks into a corridor screen's content at one moment."""
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress

@@ -1,4 +1,4 @@
-"""/horario/pantalla: the public day of a building or a room, for a screen that nobody operates.
+"""/horario/pantalla: the public day of a building or a room, for an unattended screen.
 
 A response has a frame for the current time slot and one for the next. screen.js can therefore change frames on the
 minute without asking, and many screens need not refresh at the same moment.

@@ -132,7 +132,7 @@ def _read_static_file(path: Path) -> Response:
 
 def render_error(request: Request, **values: Any) -> Response:
     response = server.render_template(request, "rooms/public_error.html", audience=VISITORS, **values)
-    # A screen that is switched on during an outage has no script yet, and nobody to reload it.
+    # A screen that is switched on during an outage has not loaded the script that would retry.
     if request.scope["path"] == SCREEN_PATH and response.status_code >= 500:
         response.headers["Refresh"] = str(SCREEN_RETRY_S)
     return response
