@@ -1,5 +1,6 @@
 """The part of the stored sample log that has exchanged days, which need format level 7."""
 
+from es.machine import Accepted
 from projections.rooms.commands import Amendment, CorrectPlacements, OpenTerm, Reserve, SetTermDates
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.requirements import Requirements
@@ -12,7 +13,7 @@ def add_exchange_history(driver):
     """Move a holiday's classes to a later Saturday, and book and cancel meetings on that day."""
 
     def accept(command):
-        assert driver.do(command).status == "ACCEPTED", command
+        assert isinstance(driver.decide(command), Accepted), command
 
     def book(name, requirements):
         accept(Reserve(name, 1, "F1", 1, "P1", TERM, 1, 0, False, requirements._replace(group=name), accept=True))

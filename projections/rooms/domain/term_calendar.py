@@ -133,7 +133,7 @@ class TermCalendar:
     exchanges: tuple[tuple[date, date], ...] = field(init=False, repr=False, compare=False)
 
     def __post_init__(self) -> None:
-        object.__setattr__(self, "breaks", tuple(sorted(set(self.breaks), key=Break.to_plain)))
+        object.__setattr__(self, "breaks", tuple(sorted(dict.fromkeys(self.breaks), key=Break.to_plain)))
         self._validate()
         self._validate_exchanges()
         exchanges = tuple((each.first, each.classes_meet_on) for each in self.breaks if each.classes_meet_on)
