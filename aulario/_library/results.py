@@ -156,6 +156,7 @@ class ImportResult:
     notes: tuple[str, ...] = field(default=(), repr=False)
     missing_members: tuple[MissingMember, ...] = field(default=(), repr=False)
     repeated: bool = False
+    department_rooms: Mapping[str, int] = field(default_factory=dict, hash=False, repr=False)
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -5,6 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from functools import lru_cache
 from io import StringIO
 from pathlib import Path
+from typing import Final
 
 from nodes.config.cluster import ClusterConfig, ConfigError
 from nodes.rooms.configured_machine import create_machine
@@ -14,6 +15,8 @@ lazy from ops.lists.files.tables import stored_file_encoding
 lazy from ops.lists.rooms import RoomImport, read_rooms
 lazy from ops.lists.tables.columns import FACULTY, KEPT_FOR, Column
 lazy from projections.rooms.machine import RoomsMachine
+
+_OPTIONAL_COLUMNS: Final = ("kept_for", "departments")
 
 
 def create_configured_machine(config: ClusterConfig) -> RoomsMachine:
@@ -107,7 +110,7 @@ def _parse_catalog(data: bytes, faculties: frozendict[int, str] | None) -> RoomI
 def format_catalog_csv(rooms: Iterable[Room]) -> str:
     """Return the rooms as CSV, with column titles that `load_catalog` recognizes."""
     text = StringIO()
-    rows = [("id", "kind", "building", "seats", "labels", "kept_for")]
+    rows = [("id", "kind", "building", "seats", "labels", "kept_for", "departments")]
     rows += [
         (
             room.id,
@@ -116,9 +119,10 @@ def format_catalog_csv(rooms: Iterable[Room]) -> str:
             str(room.seats or ""),
             ", ".join(room.labels),
             "; ".join(map(str, room.kept_for)),
+            ", ".join(room.departments),
         )
         for room in rooms
     ]
-    has_reserved_rooms = any(row[-1] for row in rows[1:])
-    csv.writer(text, lineterminator="\n").writerows(row if has_reserved_rooms else row[:-1] for row in rows)
+    columns = [column for column in zip(*rows, strict=True) if column[0] not in _OPTIONAL_COLUMNS or any(column[1:])]
+    csv.writer(text, lineterminator="\n").writerows(zip(*columns, strict=True))
     return text.getvalue()

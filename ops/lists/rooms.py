@@ -21,6 +21,7 @@ from ops.lists.tables.cells import is_placeholder, split_labels, value_key
 from ops.lists.tables.column_errors import COLUMN_ERRORS, add_column_table, refused_sheet, require_columns
 from ops.lists.tables.columns import (
     BUILDING,
+    DEPARTMENTS,
     FACULTY,
     FEATURE,
     IGNORED,
@@ -52,8 +53,9 @@ from projections.rooms.domain.catalog import (
     Room,
     room_error,
 )
-from projections.rooms.domain.limits import LABELS_MAX
-from projections.rooms.domain.name_matching import normalize_name
+from projections.rooms.domain.department_names import split_departments
+from projections.rooms.domain.limits import DEPARTMENTS_MAX, LABELS_MAX
+from projections.rooms.domain.name_matching import distinct_names, normalize_name
 
 TYPE_LABEL_CHARS_MAX: Final = 40
 """A longer room type is treated as a description and does not become a label."""
@@ -277,7 +279,13 @@ class _RoomRowParser:
         if seats is None:
             return None
         room = Room(
-            name, kind, building, seats, tuple(self._parse_labels(row, type_name)), kept_for=self._owning_faculties(row)
+            name,
+            kind,
+            building,
+            seats,
+            tuple(self._parse_labels(row, type_name)),
+            kept_for=self._owning_faculties(row),
+            departments=self._parse_departments(row),
         )
         if fault := room_error(room):
             self.problems.add("room", fault, rows=[row])
@@ -338,6 +346,17 @@ class _RoomRowParser:
             self._unknown_faculties.setdefault(", ".join(unknown_names), []).append(row)
         return tuple(OwningFaculty(number, names[number]) for number in numbers)
 
+    def _parse_departments(self, row: Row) -> tuple[str, ...]:
+        """Return the room's departments. A bad name is no error, because earlier releases ignored the column."""
+        cell = "".join(row.cells[index] for index in self._table.column_indexes(DEPARTMENTS) if index < len(row.cells))
+        if is_placeholder(cell.strip()) or self._table.damaged_cells(row, DEPARTMENTS):
+            return ()
+        names = distinct_names(split_departments(cell))
+        valid_names = list(filter(is_name, names))[:DEPARTMENTS_MAX]
+        if dropped := [truncate_for_message(name) for name in names if name not in valid_names]:
+            self.notes.add("departments", str(DEPARTMENTS_MAX), str(TEXT_CHARS_MAX), ", ".join(dropped), rows=[row])
+        return tuple(valid_names)
+
     def note_unknown_faculties(self) -> None:
         """Add one import note that lists all room owners that are not known faculties, rather than one note each."""
         if self._unknown_faculties:
@@ -380,7 +399,7 @@ def _field_from_sheet(sheet: str) -> str:
 
 
 def _merge_duplicate_rooms(entries: Sequence[_ParsedRoomRow], parser: _RoomRowParser) -> Sequence[Room]:
-    """Merge duplicate rooms, combining the faculties to which their rows restrict them.
+    """Merge duplicate rooms, combining their rows' faculties and departments.
 
     If any room name occurs in several buildings, all names are prefixed with their building.
     """
@@ -395,9 +414,11 @@ def _merge_duplicate_rooms(entries: Sequence[_ParsedRoomRow], parser: _RoomRowPa
         ]
     variants: dict[str, dict[Room, list[Row]]] = {}
     owners: dict[str, set[OwningFaculty]] = {}
+    departments: dict[str, list[str]] = {}
     for row, room in entries:
+        departments.setdefault(room.id, []).extend(room.departments)
         owners.setdefault(room.id, set()).update(room.kept_for)
-        variants.setdefault(room.id, {}).setdefault(room._replace(kept_for=()), []).append(row)
+        variants.setdefault(room.id, {}).setdefault(room._replace(kept_for=(), departments=()), []).append(row)
     for name, rooms in variants.items():
         if len(rooms) > 1:
             rows = sorted(chain(*rooms.values()), key=attrgetter("line"))
@@ -405,7 +426,11 @@ def _merge_duplicate_rooms(entries: Sequence[_ParsedRoomRow], parser: _RoomRowPa
         for rows in rooms.values():
             if duplicate_rows := rows[1:]:
                 parser.notes.add("equal", rows=duplicate_rows)
-    return [next(iter(rooms))._replace(kept_for=tuple(sorted(owners[name]))) for name, rooms in variants.items()]
+    merged = []
+    for name, rooms in variants.items():
+        room = next(iter(rooms))._replace(kept_for=tuple(sorted(owners[name])))
+        merged.append(room._replace(departments=tuple(distinct_names(departments[name])[:DEPARTMENTS_MAX])))
+    return merged
 
 
 def prefix_with_building(building: str, name: str) -> str:

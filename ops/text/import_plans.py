@@ -29,7 +29,7 @@ def section_name(program: str, requirements: Requirements | None) -> str:
 
 
 def outcome_in_words(preview: ListPreview, translate: Translations) -> str:
-    """Say how many of the list's sections get a room, stay cancelled, cannot be changed, or lack seats."""
+    """Say how many of sections get a room, stay cancelled, cannot be changed, lack seats, or are in their own room."""
     total = len(preview.rows)
     refused_count = sum(row.is_refused and row.has_room for row in preview.rows)
     sentences = []
@@ -51,6 +51,11 @@ def outcome_in_words(preview: ListPreview, translate: Translations) -> str:
         sentences.append(translate("plan.crowded", count=preview.crowded_count))
     elif preview.listed_crowded_count:
         sentences.append(translate("plan.crowded_in_list", count=preview.listed_crowded_count))
+    own, elsewhere = preview.department_counts
+    if own or elsewhere:
+        sentences.append(translate("plan.in_own_room", count=own))
+    if elsewhere:
+        sentences.append(translate("plan.not_in_own_room", count=elsewhere))
     return " ".join(sentences)
 
 

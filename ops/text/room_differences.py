@@ -53,5 +53,6 @@ def _values_by_label(room: Room, translate: Translations) -> dict[str, object]:
         translate("lists.holds.seats"): room.seats or "?",
         translate("lists.holds.labels"): ", ".join(sorted(room.labels)),
         translate("lists.holds.kept_for"): ", ".join(owner.faculty for owner in room.kept_for),
+        translate("lists.holds.departments"): ", ".join(sorted(room.departments)),
         translate("terms.parts"): ", ".join(room.parts),
     }

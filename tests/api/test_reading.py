@@ -42,7 +42,7 @@ def campus(api):
 
 def test_rooms_match_the_room_list_command(api, campus):
     room_rows = api.rows("room", "list", "--term", campus.term)
-    fields = ("building", "kind", "seats", "labels", "state")
+    fields = ("building", "kind", "seats", "labels", "state", "departments")
     expected = {room["id"]: {"room": room["id"], **{name: room[name] for name in fields}} for room in room_rows}
     assert api.get("/rooms", term=campus.term)["rooms"] == list(expected.values())
 

@@ -3,7 +3,8 @@
 DIRECTORY holds pairs of files: `NAME.csv` with sections and `NAME-rooms.csv` with rooms. Every figure about a plan is
 counted from its rooms, after checking them against the server's own rules.
 
-Plan five scenarios of each list in DIRECTORY in both modes, then the longest list and ten copies of it.
+Plan five scenarios of each list in DIRECTORY in both modes, then the longest list and ten copies of it, without and
+with departments.
 
 The planner has no time limit. Each list is planned with all, 90 % and 80 % of its rooms. The first two scenarios are
 repeated with enrollments 10 % higher ("+10 %"). A section that fits in no room is not counted.
@@ -41,6 +42,7 @@ import zlib
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ProcessPoolExecutor
+from itertools import product
 from multiprocessing import get_context
 from pathlib import Path
 from typing import Final, NamedTuple
@@ -70,6 +72,7 @@ SCENARIOS: Final = {
 
 MODES: Final = {"default": False, "--ignore-order": True}
 COPIES: Final = 10
+ROOMS_PER_DEPARTMENT: Final = 3
 ROW: Final = "{:<9} {:<11} {:>5} {:>8} {:>10} {:>8} {:>6} {:>15} {:>17} {:>13} {:>7}"
 TITLES: Final = (
     "list", "scenario", "rooms", "sections", "unassigned", "at least", "proven", "student-hours", "empty seat-hours",
@@ -107,10 +110,10 @@ def bench(directory: Path) -> None:
                 click.echo(ROW.format(name, title, *_compared(_scenario(full_list, *percentages), ignore_order)))
         click.echo()
     longest = max(lists, key=lambda name: len(lists[name].sections))
-    for copies in (1, COPIES):
+    for copies, has_departments in product((1, COPIES), (False, True)):
         # A new process, so that its peak memory is that of this plan.
         with ProcessPoolExecutor(1, mp_context=get_context("spawn")) as process:
-            click.echo(process.submit(_cost, directory, longest, copies).result())
+            click.echo(process.submit(_cost, directory, longest, copies, has_departments).result())
 
 
 def _read(directory: Path, name: str) -> Scenario:
@@ -188,10 +191,10 @@ def _quality(scenario: Scenario, room_ids: Sequence[str | None]) -> Quality:
     return Quality(room_ids.count(None), round(student_hours), round(empty_hours), split)
 
 
-def _cost(directory: Path, name: str, copies: int) -> str:
+def _cost(directory: Path, name: str, copies: int, has_departments: bool) -> str:
     """Measure the planner on a list enlarged by copying its rooms, buildings and courses.
 
-    Any section may use the rooms of any copy.
+    Any section may use the rooms of any copy. Rooms and courses are divided among departments arbitrarily.
     """
     catalog, sections = _read(directory, name)
     # Copies share buildings if a catalog could not hold them all.
@@ -206,7 +209,12 @@ def _cost(directory: Path, name: str, copies: int) -> str:
         for copy in range(copies)
         for section in sections
     ]
+    if has_departments:
+        count = max(1, len(rooms) // ROOMS_PER_DEPARTMENT)
+        masks = [sum(1 << position for position in range(first, len(rooms), count)) for first in range(count)]
+        copied = [section._replace(department_rooms=masks[section.program_id % count]) for section in copied]
     scenario = Scenario(Catalog.in_given_order(rooms), copied)
+    name += " with departments" if has_departments else ""
     plan, seconds = _planned(scenario, ignore_order=False)
     megabytes = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
     return (

@@ -210,7 +210,7 @@ _SEPARATOR: Final = "\t"
 def format_room_entry(room: Room) -> str:
     """Format a room as a tab-separated entry in a request to open a term (ABR).
 
-    The rooms that it is joined from and the faculties that it is reserved for are sent in separate fields.
+    Its parts, the faculties that it is reserved for and its departments are sent in separate fields.
     """
     return _SEPARATOR.join((room.id, room.kind, room.building, str(room.seats), *room.labels))
 
@@ -247,19 +247,21 @@ def _read_reserved_rooms(value: Any) -> Mapping[str, set[OwningFaculty]]:
     return faculties_by_room
 
 
+def _read_lists_by_room(fields: Mapping[str, Any], name: str, items: str) -> Mapping[str, list[str]]:
+    value = fields.get(name, {})
+    if type(value) is not dict or not _are_texts(value) or not all(map(_is_valid_room_list, value.values())):
+        raise FieldError(name, f"must be a map from room ids to lists of {items}")
+    return value
+
+
 def _read_room_list(fields: Mapping[str, Any]) -> tuple[Room, ...]:
     rooms = []
     texts = fields.get("aulas")
-    joined_rooms = fields.get("unidas", {})
     if type(texts) is not list or not 0 < len(texts) <= ROOMS_MAX or not _are_texts(texts):
         rule = f"must be a list of 1 to {ROOMS_MAX} texts of at most {TEXT_CHARS_MAX} characters"
         raise FieldError("aulas", rule if "aulas" in fields else "is missing")
-    if (
-        type(joined_rooms) is not dict
-        or not _are_texts(joined_rooms)
-        or not all(map(_is_valid_room_list, joined_rooms.values()))
-    ):
-        raise FieldError("unidas", "must be a map from room ids to lists of room ids")
+    joined_rooms = _read_lists_by_room(fields, "unidas", "room ids")
+    departments = _read_lists_by_room(fields, "departamentos", "departments")
     faculties_by_room = _read_reserved_rooms(fields.get("reservadas", []))
     for number, line in enumerate(texts, start=1):
         room_id, *columns = line.split(_SEPARATOR)
@@ -269,11 +271,20 @@ def _read_room_list(fields: Mapping[str, Any]) -> tuple[Room, ...]:
         seat_count = int(seats) if seats.isascii() and seats.isdigit() else -1
         parts = tuple(joined_rooms.get(room_id, ()))
         kept_for = tuple(sorted(faculties_by_room.get(room_id, ())))
-        room = Room(room_id, kind, building, seat_count, labels=tuple(labels), parts=parts, kept_for=kept_for)
+        room = Room(
+            room_id,
+            kind,
+            building,
+            seat_count,
+            labels=tuple(labels),
+            parts=parts,
+            kept_for=kept_for,
+            departments=tuple(departments.get(room_id, ())),
+        )
         if error := room_error(room, seats):
             raise FieldError("aulas", f"room {number}: {error}")
         rooms.append(room)
-    for name, by_room in (("unidas", joined_rooms), ("reservadas", faculties_by_room)):
+    for name, by_room in (("unidas", joined_rooms), ("reservadas", faculties_by_room), ("departamentos", departments)):
         if unknown_ids := by_room.keys() - {room.id for room in rooms}:
             raise FieldError(name, f"{min(unknown_ids)} is not in aulas")
     return tuple(rooms)
@@ -285,7 +296,8 @@ def _write_room_list(rooms: tuple[Room, ...]) -> dict[str, Any]:
     for faculty, positions in reserved_rooms_by_faculty(rooms):
         room_ids = tuple(rooms[position].id for position in positions)
         reservations.append(write(_RESERVED_ROOMS, _FacultyRooms(*faculty, room_ids)))
-    optional_fields = {"unidas": joined_rooms, "reservadas": reservations}
+    departments = {room.id: list(room.departments) for room in rooms if room.departments}
+    optional_fields = {"unidas": joined_rooms, "reservadas": reservations, "departamentos": departments}
     return {
         "aulas": list(map(format_room_entry, rooms)),
         **{name: value for name, value in optional_fields.items() if value},

@@ -44,6 +44,7 @@ from ops.lists.tables.columns import (
 from ops.lists.tables.table_detection import DetectedTable
 from ops.times.durations import HOUR_WORDS, MINUTE_WORDS
 from ops.words import word_set, words_in
+from projections.rooms.domain.department_names import is_department_title
 
 ENROLLMENT_WORDS: Final = word_set(f"{STUDENTS_WORDS} enrolled enrollment enrolment enroll enrl registered")
 LIMIT_WORDS: Final = word_set("max maximum maximo maxima limit limite cap cupo cupos vagas")
@@ -87,7 +88,7 @@ _FILLERS: Final = word_set("of the s de del la da do")
 
 def extra_field_for_title(title: str) -> str | None:
     """Return the extra field that a column title plainly names, or None."""
-    if title.startswith(DETAIL_PREFIX):
+    if title.startswith(DETAIL_PREFIX) or is_department_title(title):
         return DETAIL
     words = set(words_in(title)) - _FILLERS
     for field, (names, others) in _TITLE_WORDS.items():

@@ -12,12 +12,16 @@ from ops.lists.files.tables import Row, Table
 from ops.lists.files.workbook import HEADER_ROWS_MAX
 from ops.lists.tables.cells import is_placeholder, value_key
 from ops.words import word_set, words_in
+from projections.rooms.domain.department_names import is_department_title
 
 IGNORED: Final = "-"
 ROOM, TYPE, BUILDING, SEATS, LABELS, FACULTY = "room", "type", "building", "seats", "labels", "faculty"
 HOURS, DAYS, FROM, UNTIL = "hours", "days", "from", "until"
 KEPT_FOR: Final = "kept_for"
 """The field for the faculties to which a room is restricted, in files exported by Aulario. Others use `faculty`."""
+
+DEPARTMENTS: Final = "departments"
+"""The field for the departments that have first call on a room."""
 
 SUGGESTED: Final = "~"
 """The prefix of a role that was detected, not chosen by a user. Warnings about its column still apply."""
@@ -88,7 +92,7 @@ _PROGRAM: Final = (["program"], ["programa"])
 
 ROOMS: Final = build_vocabulary(
     ROOM,
-    (ROOM, TYPE, BUILDING, SEATS, LABELS, FEATURE, FACULTY, KEPT_FOR),
+    (ROOM, TYPE, BUILDING, SEATS, LABELS, FEATURE, FACULTY, KEPT_FOR, DEPARTMENTS),
     (SEATS, SEATS_WORDS),
     (TYPE, "type kind category tipo clase categoria uso typ art raumtyp raumart nutzung categorie tipologia tipus"),
     (BUILDING, "building block edificio bloque pabellon torre bloco predio pavilhao gebaude haus batiment edifici"),
@@ -228,7 +232,7 @@ def find_fallback_key(columns: Sequence[Column], vocabulary: ColumnVocabulary) -
 
 def _export_field(title: str) -> str:
     field = field_for_title(title, ROOMS)
-    return field if field in (LABELS, FACULTY, KEPT_FOR) else IGNORED
+    return field if field in (LABELS, FACULTY, KEPT_FOR, DEPARTMENTS) else IGNORED
 
 
 def _ignore_current_faculty(columns: Sequence[Column]) -> Sequence[Column]:
@@ -244,6 +248,8 @@ def field_for_title(title: str, vocabulary: ColumnVocabulary) -> str | None:
     """Return the field for a column title, or None if the title contains an unknown word."""
     if vocabulary is ROOMS and words_in(title) in _KEPT_FOR:
         return KEPT_FOR
+    if vocabulary is ROOMS and is_department_title(title):
+        return DEPARTMENTS
     title_words = {*words_in(title)}
     significant = title_words - _STOP_WORDS or title_words
     if not significant <= vocabulary.all_words:

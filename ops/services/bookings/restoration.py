@@ -19,6 +19,7 @@ from projections.rooms.events import is_operator
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.policies.best_fit import rooms_suitable_for
+from projections.rooms.policies.departments import preferred_department_rooms
 from projections.rooms.policies.fewest_rooms import choose_by_fit
 from projections.rooms.queries.availability import Availability
 from projections.rooms.queries.cancellations import CancelledMeetings
@@ -136,7 +137,8 @@ class _RestorationPlanner:
         labs = booking.parameters.labs
         # Without a number of rooms, an exam gets as many as seat everyone.
         classrooms = 0 if booking.headcount and not labs else booking.parameters.classrooms
-        selection = choose_by_fit(catalog, free_rooms, classrooms, labs, False, requirements)
+        own_rooms = preferred_department_rooms(catalog, booking.course_names, requirements)
+        selection = choose_by_fit(catalog, free_rooms, classrooms, labs, False, requirements, own_rooms)
         if selection is None:
             raise self._editor.error("no_room_to_restore", count=len(meetings))
         return [room for rooms in selection for room in rooms]

@@ -35,7 +35,6 @@ from projections.rooms.domain.periods import ALWAYS, Times, union
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.term_rules import FACULTY_ROLE, OPERATOR_ROLE
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.planning.solver.plan_types import Section
 from projections.rooms.planning.solver.planner import plan_rooms
 from projections.rooms.planning.trial.dry_run import NO_CORRECTION, DryRun
 from projections.rooms.planning.trial.taken_dates import seek_substitutes
@@ -192,10 +191,10 @@ class _BatchPlanner:
             if _is_refusal(answer):  # planning it would take a room from a section that can be booked
                 self._leave_out(each.section, answer)
             elif request.classrooms + request.labs == 1 and request.fit and each.section.fit.hours:
-                program_id = self._dry_run.program_id(faculty_id, request.program)
+                fit = resolve_dates(request.fit, term.calendar)
                 plannable.append(each)
                 sections.append(
-                    Section(faculty_id, program_id, resolve_dates(request.fit, term.calendar), bool(request.labs))
+                    self._dry_run.section_to_plan(term, faculty_id, request.program, fit, is_lab=bool(request.labs))
                 )
             else:
                 others.append(each)

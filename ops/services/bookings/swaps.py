@@ -122,5 +122,7 @@ def requirements_for_move(
     classrooms, labs, mobile = booking.proposed_rooms
     counts = booking.parameters.classrooms, booking.parameters.labs
     outcome = outcomes.TransactionOutcome(outcomes.CONFIRMED, 0, 0, 0, *counts, False, classrooms, labs, mobile, 0, fit)
-    section = AffectedAllocation(booking.key, "", outcome, fit, placements, placements, calendar=booking.calendar)
+    section = AffectedAllocation(
+        booking.key, "", booking.course_names, outcome, fit, placements, placements, calendar=booking.calendar
+    )
     return replacement_requirements(catalog, Step(section, Move(position, None, times), is_open=True))

@@ -103,6 +103,10 @@ class ImportResult(msgspec.Struct):
     repeated: Annotated[
         bool, Meta(description="Whether it sent nothing, and `import_id` is that of a recent import of the same list.")
     ] = False
+    department_rooms: Annotated[
+        dict[str, int],
+        Meta(description="How many classes that fit a room of their department are `in_own_room`, and `elsewhere`."),
+    ] = {}
 
 
 def build_import_result(
@@ -166,7 +170,10 @@ def build_import_result(
     counts: dict[str, int] = dict(Counter(entry.status for entry in entries))
     import_id = (submission.undoable_id or submission.repeated_import_id) if submission else ""
     is_repeated = bool(submission and submission.repeated_import_id)
-    return ImportResult(counts, missing, entries, changes, import_id or None, warning, notes, members, is_repeated)
+    department_counts = preview.department_counts._asdict() if any(preview.department_counts) else {}
+    return ImportResult(
+        counts, missing, entries, changes, import_id or None, warning, notes, members, is_repeated, department_counts
+    )
 
 
 def _dates_in_words(times: Hours, calendar: TermCalendar) -> str:

@@ -1,4 +1,4 @@
-"""Find the changes of seats, features and reservations between two room lists, and apply them to a third."""
+"""Find the changes of rooms' values between two room lists, and apply them to a third."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import date
@@ -23,6 +23,8 @@ class RoomRevision(NamedTuple):
             room = room._replace(seats=self.new.seats)
         if _owner_ids(self.new) != _owner_ids(self.old):
             room = room._replace(kept_for=self.new.kept_for)
+        if set(self.new.departments) != set(self.old.departments):
+            room = room._replace(departments=self.new.departments)
         old_features = _features_of(self.old)
         new_features = _features_of(self.new)
         removed = old_features - new_features

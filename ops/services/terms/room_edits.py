@@ -1,4 +1,4 @@
-"""Change the name, seats, features or reservations of one room in a term's list."""
+"""Change the name, seats, features, reservations or departments of one room in a term's list."""
 
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
@@ -14,8 +14,9 @@ from ops.services.terms.renames import rename_rooms
 from ops.services.terms.room_changes import RoomRevision, apply_room_changes
 from ops.services.terms.room_names import rooms_by_name
 from projections.rooms.domain.catalog import SEATS_MAX, CatalogInvalid, OwningFaculty, Room
-from projections.rooms.domain.limits import LABELS_MAX
-from projections.rooms.domain.name_matching import normalize_name
+from projections.rooms.domain.department_names import split_departments
+from projections.rooms.domain.limits import DEPARTMENTS_MAX, LABELS_MAX
+from projections.rooms.domain.name_matching import distinct_names, normalize_name
 from projections.rooms.history.store import RequestHistory
 
 
@@ -26,11 +27,12 @@ class TypedRoom(NamedTuple):
     seats: str
     features: str
     owner_ids: Sequence[str]
+    departments: str
 
     @staticmethod
     def of(room: Room) -> TypedRoom:
         owner_ids = [str(owner.faculty_id) for owner in room.kept_for]
-        return TypedRoom(room.id, str(room.seats or ""), ", ".join(room.labels), owner_ids)
+        return TypedRoom(room.id, str(room.seats or ""), ", ".join(room.labels), owner_ids, ", ".join(room.departments))
 
 
 class RoomEdit(NamedTuple):
@@ -69,7 +71,7 @@ class RoomEdit(NamedTuple):
         """
         current = require_editable_room(history, self.term, self.shown.id)
         overwritten = {}
-        for field in ("id", "seats", "kept_for"):
+        for field in ("id", "seats", "kept_for", "departments"):
             if len({getattr(room, field) for room in (self.shown, self.edited, current)}) == 3:
                 overwritten[field] = getattr(current, field)
         return RoomRevision(self.shown, self.shown._replace(**overwritten)) if overwritten else None
@@ -116,6 +118,8 @@ def parse_room_edit(config: ClusterConfig, room: Room, typed: TypedRoom) -> Room
         room = room._replace(id=_parse_name(room, typed.name))
     if typed.features != shown.features:  # an imported feature may itself contain a comma
         room = room._replace(labels=_parse_features(typed.features))
+    if typed.departments != shown.departments:
+        room = room._replace(departments=_parse_departments(typed.departments))
     if set(typed.owner_ids) == set(shown.owner_ids):
         return room
     if room.parts:
@@ -151,6 +155,14 @@ def _parse_features(text: str) -> tuple[str, ...]:
     if len(features) > LABELS_MAX or not all(map(is_name, features.values())):
         raise _bad_features()
     return tuple(features.values())
+
+
+def _parse_departments(text: str) -> tuple[str, ...]:
+    names = distinct_names(split_departments(text))
+    if len(names) > DEPARTMENTS_MAX or not all(map(is_name, names)):
+        limits = {"most": DEPARTMENTS_MAX, "length": TEXT_CHARS_MAX}
+        raise InvalidInput("departments", "room_edit.bad_departments", limits)
+    return tuple(names)
 
 
 def _bad_features() -> InvalidInput:

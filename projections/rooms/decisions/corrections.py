@@ -31,7 +31,7 @@ from projections.rooms.decisions.no_room_refusal import NoRoom, no_room_reason
 from projections.rooms.decisions.past_meetings import changed_past_day
 from projections.rooms.decisions.quotas import find_exceeded_correction_quota
 from projections.rooms.decisions.read_position import refusal_if_overtaken
-from projections.rooms.decisions.replacement_rooms import ReplacementSearch
+from projections.rooms.decisions.replacement_rooms import find_replacements
 from projections.rooms.decisions.requested_changes import (
     AffectedAllocation,
     CorrectionRefused,
@@ -226,8 +226,9 @@ class _CorrectionAttempt:
         for section in requested_changes.sections.values():
             if section.is_amended and not section.is_denied:
                 self._apply_amendment(free_rooms, section)
-        search = ReplacementSearch(self._catalog, free_rooms, requested_changes.steps, may_split=self._may_split_rooms)
-        failed_steps = search.run()
+        failed_steps, free_rooms = find_replacements(
+            self._catalog, free_rooms, requested_changes.steps, may_split=self._may_split_rooms
+        )
         if any(step.is_open and step.section.counts_seats for step in requested_changes.steps):
             # Rooms can be vacated only in the pieces in which they were taken, so the exams need a new copy.
             free_rooms = vacated_rooms.copy()

@@ -104,7 +104,12 @@ def _listed_id(command: OpenTerm, new_list: Catalog) -> str:
     """Identify all lists of a command, so that a retry can be told from another command with the same id."""
     if not command.other_terms:
         return new_list.catalog_id
-    return sha256(msgpack.packb((new_list.catalog_id, command.other_terms))).hexdigest()[:32]
+    edits = []
+    for edit in command.other_terms:
+        # Without the field for departments, the id is the same as in the releases that lack it.
+        rooms = [room.with_stored_labels()[:-1] for room in edit.rooms]
+        edits.append((edit.term, edit.replaces, rooms, edit.renamed, edit.removed))
+    return sha256(msgpack.packb((new_list.catalog_id, edits))).hexdigest()[:32]
 
 
 def _decide_lists(state: WriteModel, settings: DecisionSettings, command: OpenTerm, new_list: Catalog) -> Decision:

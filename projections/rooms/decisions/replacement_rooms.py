@@ -17,6 +17,7 @@ from projections.rooms.domain.periods import WHOLE_DAYS, Times, union
 from projections.rooms.domain.placements import Move, unchanged_meetings
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.policies.best_fit import available_rooms, best_fit
+from projections.rooms.policies.departments import has_departments, preferred_department_rooms
 
 DATE_SEARCHES_MAX: Final = 5_000
 """Maximum number of single dates for which one correction seeks a room.
@@ -25,17 +26,41 @@ The primary answers nobody else while it decides.
 """
 
 
-class ReplacementSearch:
+def find_replacements(
+    catalog: Catalog, scratch: FreeRooms, steps: Sequence[Step], *, may_split: bool
+) -> tuple[list[Step], FreeRooms]:
+    """Set the result of each open step. Return the steps that lack a room for some meeting, and the new occupancy.
+
+    Rooms are chosen one by one, so a class may take its department's room although another class has no alternative.
+    The preference is dropped if more classes then get a room.
+    """
+    untouched = scratch.copy() if has_departments(catalog) else None
+    failed_steps = _ReplacementSearch(catalog, scratch, steps, may_split=may_split, prefers_departments=True).run()
+    if untouched is None or not failed_steps:
+        return failed_steps, scratch
+    results = [step.result for step in steps]
+    other_failures = _ReplacementSearch(catalog, untouched, steps, may_split=may_split, prefers_departments=False).run()
+    if len(other_failures) < len(failed_steps):
+        return other_failures, untouched
+    for step, result in zip(steps, results, strict=True):
+        step.result = result
+    return failed_steps, scratch
+
+
+class _ReplacementSearch:
     """Find rooms for open steps, and take them in `scratch`.
 
     A room that another such change vacates is not chosen, because it may have the same defect as the room being
     replaced. Rooms reserved for other faculties are not chosen either.
     """
 
-    def __init__(self, catalog: Catalog, scratch: FreeRooms, steps: Sequence[Step], *, may_split: bool) -> None:
+    def __init__(
+        self, catalog: Catalog, scratch: FreeRooms, steps: Sequence[Step], *, may_split: bool, prefers_departments: bool
+    ) -> None:
         self._catalog = catalog
         self._scratch_occupancy = scratch
         self._may_split_rooms = may_split
+        self._prefers_departments = prefers_departments
         self._date_search_count = 0
         self._unresolved_steps = [step for step in steps if step.is_open]
         vacated_rooms = (step.move.room for step in self._unresolved_steps if not step.section.is_amended)
@@ -74,6 +99,7 @@ class ReplacementSearch:
         room, _, times, _ = step.move
         assert room is not None
         section = step.section
+        step.result = []
         rooms = self._catalog.bits[room]
         # The larger room may be a joined room that contains this one.
         self._scratch_occupancy.vacate_during(rooms, times, section.fit.times)
@@ -168,9 +194,11 @@ class ReplacementSearch:
             new_room = None
         if new_room is None or catalog.rooms[new_room].seats < requirements.seats:
             free_rooms &= catalog.rooms_open_to(step.section.key[0])
-            if (
-                selection := best_fit(catalog, free_rooms, int(not as_lab), int(as_lab), False, requirements)
-            ) is not None:
+            own_rooms = 0
+            if self._prefers_departments:
+                own_rooms = preferred_department_rooms(catalog, step.section.course, requirements)
+            selection = best_fit(catalog, free_rooms, int(not as_lab), int(as_lab), False, requirements, own_rooms)
+            if selection is not None:
                 [new_room] = (position for rooms in selection for position in rooms)
         if new_room is not None:
             self._scratch_occupancy.take_during(catalog.bits[new_room], times, step.section.fit.times)

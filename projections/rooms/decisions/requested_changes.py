@@ -47,6 +47,7 @@ from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, r
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import Amended, is_operator
 from projections.rooms.policies.best_fit import rooms_suitable_for
+from projections.rooms.policies.departments import CourseNames
 from projections.rooms.state import outcomes
 from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.term import Term, TransactionKey
@@ -72,6 +73,7 @@ class AffectedAllocation:
 
     key: TransactionKey
     label: str
+    course: CourseNames
     stored: TransactionOutcome
     """The outcome of its transaction before the correction."""
     fit: Requirements
@@ -304,6 +306,7 @@ class RequestedChanges:
         self.sections[key] = AffectedAllocation(
             key,
             label,
+            self._state.course_names(key[0], outcome.program_id),
             outcome,
             requirements,
             placements,

@@ -56,6 +56,7 @@ from projections.rooms.event_encoding import event_of
 from projections.rooms.events import faculty_actor
 from projections.rooms.policies.base import FEWEST_ROOMS, PLANNED, Policy, RoomSelection
 from projections.rooms.policies.best_fit import BY_FIT, choose_rooms
+from projections.rooms.policies.departments import CourseNames, preferred_department_rooms
 from projections.rooms.policies.fewest_rooms import choose_by_fit
 from projections.rooms.policies.planned import planned_room, planned_rooms
 from projections.rooms.state.holds import Hold
@@ -88,6 +89,8 @@ class DecisionSettings:
     """Set for a request without meeting times in a term whose past is locked."""
     is_zone_unknown: bool = False
     """Whether local times are in UTC only because no time zone was chosen."""
+    prefers_department_rooms: bool = True
+    """False only in a dry run that finds out which requests would get a room without that preference."""
 
     def calendar_of(self, term: str) -> TermCalendar | None:
         return self.calendars.get(term) if self.calendars else None
@@ -399,12 +402,12 @@ def _propose_or_deny(
     catalog = term.catalog
     if settings.first_unlocked_day:
         command = _limit_request_from_today(settings, command, term, now_us, settings.first_unlocked_day) or command
-    selection, policy_number, shortages = _select_rooms(settings, command, term)
+    selection, policy_number, shortages = _select_rooms(state, settings, command, term)
     if commands.NOT_ENOUGH_ROOMS in shortages and (
         future_command := _limit_request_from_today(settings, command, term, now_us, sender_day)
     ):
         # Past meetings block nothing, also for senders that do not know about dates.
-        second_try = _select_rooms(settings, future_command, term)
+        second_try = _select_rooms(state, settings, future_command, term)
         if _room_count(second_try[0]) > _room_count(selection):
             command, (selection, policy_number, shortages) = future_command, second_try
     faculty_id, classrooms, labs, requirements = command.faculty_id, command.classrooms, command.labs, command.fit
@@ -456,7 +459,7 @@ def _propose_or_deny(
 
 
 def _select_rooms(
-    settings: DecisionSettings, command: Reserve, term: Term
+    state: WriteModel, settings: DecisionSettings, command: Reserve, term: Term
 ) -> tuple[RoomSelection | None, int, tuple[str, ...]]:
     """Return the rooms for a request or None for a denial, the number of the deciding policy, and its shortages."""
     catalog, classrooms, labs = term.catalog, command.classrooms, command.labs
@@ -475,9 +478,18 @@ def _select_rooms(
             policy_number = events.OVER_CAPACITY
     if selection is None and (room is None or not command.planned_only):
         policy = settings.policy if requirements is None else BY_FIT
-        selection = choose_rooms(policy, catalog, free_mask, classrooms, labs, command.partial, requirements)
+        preferred = _department_rooms(state, command, catalog) if settings.prefers_department_rooms else 0
+        selection = choose_rooms(policy, catalog, free_mask, classrooms, labs, command.partial, requirements, preferred)
         policy_number = policy.number
     return selection, policy_number, _shortage_alert_codes(command, selection, free_mask & catalog.labs)
+
+
+def _department_rooms(state: WriteModel, command: Reserve, catalog: Catalog) -> int:
+    if command.fit is None:
+        return 0
+    faculty = state.faculties.get(command.faculty_id, command.faculty)
+    program = state.programs.get((command.faculty_id, command.program_id), command.program)
+    return preferred_department_rooms(catalog, CourseNames(faculty, program), command.fit)
 
 
 def _select_spread_rooms(

@@ -22,7 +22,7 @@ import msgpack
 
 from es.limits import ENTRY_BYTES_MAX
 from es.name_validation import find_name_error, is_name
-from projections.rooms.domain.limits import BUILDINGS_MAX, LABELS_MAX, ROOMS_MAX
+from projections.rooms.domain.limits import BUILDINGS_MAX, DEPARTMENTS_MAX, LABELS_MAX, ROOMS_MAX
 
 Row: TypeAlias = tuple[Any, ...]
 
@@ -39,6 +39,12 @@ ALL_ROOMS: Final = -1
 
 _CATALOG_BYTES_MAX = ENTRY_BYTES_MAX - 64
 """A catalog and its id must fit into one event."""
+
+_DEPARTMENT_PREFIX: Final = "department|"
+"""Marks a department among a room's stored labels, so that older releases can read the catalog.
+
+Lists and forms split features at `|`, so no feature begins with it.
+"""
 
 _BITS: Final = tuple(1 << position for position in range(ROOMS_MAX))
 """The bitmask of each position, shared by all catalogs to save memory."""
@@ -63,6 +69,7 @@ class Room(NamedTuple):
     - `parts`: for a joined room, the ids of the single rooms that it combines
     - `kept_for`: the only faculties whose programs may get the room; empty for all. A joined room has the restrictions
       of its parts
+    - `departments`: the subjects or faculties whose sections prefer the room. They are not features
     """
 
     id: str
@@ -72,6 +79,14 @@ class Room(NamedTuple):
     labels: tuple[str, ...] = ()
     parts: tuple[str, ...] = ()
     kept_for: tuple[OwningFaculty, ...] = ()
+    departments: tuple[str, ...] = ()
+
+    def with_stored_labels(self) -> Room:
+        """Return the room as it is stored: with its departments among its labels."""
+        if not self.departments:
+            return self
+        marked = (_DEPARTMENT_PREFIX + department for department in self.departments)
+        return self._replace(labels=(*self.labels, *marked), departments=())
 
 
 class CatalogRows(NamedTuple):
@@ -116,7 +131,7 @@ def serialize_rooms(rooms: Sequence[Room], missing: Iterable[int]) -> CatalogRow
             tuple(words.setdefault(label, len(words)) for label in labels),
             tuple(position_by_id[part] for part in parts),
         )
-        for room_id, kind, building, seats, labels, parts, _ in rooms
+        for room_id, kind, building, seats, labels, parts, *_ in map(Room.with_stored_labels, rooms)
     )
     reservations = tuple((*faculty, positions) for faculty, positions in reserved_rooms_by_faculty(rooms))
     return CatalogRows(rows, tuple(words), tuple(sorted(missing)), reservations)
@@ -140,15 +155,21 @@ def deserialize_rooms(rows: CatalogRows) -> tuple[Room, ...]:
     for faculty_id, faculty, positions in reservations:
         for position in positions:
             kept_for[position] = (*kept_for.get(position, ()), OwningFaculty(faculty_id, faculty))
+    departments = {
+        index: word.removeprefix(_DEPARTMENT_PREFIX)
+        for index, word in enumerate(words)
+        if word.startswith(_DEPARTMENT_PREFIX)
+    }
     return tuple(
         Room(
             id=room_id,
             kind=words[kind],
             building=words[building],
             seats=seats,
-            labels=tuple(words[label] for label in labels),
+            labels=tuple(words[label] for label in labels if label not in departments),
             parts=tuple(rooms[part][0] for part in parts),
             kept_for=kept_for.get(position, ()),
+            departments=tuple(departments[label] for label in labels if label in departments),
         )
         for position, (room_id, kind, building, seats, labels, parts) in enumerate(rooms)
     )
@@ -322,7 +343,7 @@ def _sort_key(room: Room) -> tuple[bool, str, str]:
 
 def _serialize_in_oldest_format(rooms: tuple[Room, ...], missing_positions: frozenset[int]) -> CatalogRows:
     """Serialize rooms, in the version 1 format if possible so that older releases can read them."""
-    is_plain = not missing_positions and not any(room.labels or room.parts or room.kept_for for room in rooms)
+    is_plain = not missing_positions and not any(any(room[PLAIN_FIELDS:]) for room in rooms)
     return (
         serialize_rooms_v1(rooms)
         if is_plain and list(rooms) == sorted(rooms, key=_sort_key)
@@ -449,6 +470,11 @@ def room_error(room: Room, seats: str | None = None) -> str | None:
         return f"seats is {room.seats if seats is None else seats!r}, it must be a number from 0 to {SEATS_MAX}"
     if len(room.labels) > LABELS_MAX:
         return f"it has {len(room.labels)} labels, at most {LABELS_MAX} are allowed"
+    if len(room.departments) > DEPARTMENTS_MAX:
+        return f"it has {len(room.departments)} departments, at most {DEPARTMENTS_MAX} are allowed"
+    for department in room.departments:
+        if not is_name(department):
+            return f"department {department!r} {find_name_error(department)}"
     return next((f"label {label!r} {find_name_error(label)}" for label in room.labels if not is_name(label)), None)
 
 

@@ -15,6 +15,9 @@ ROOMS_MAX: Final = 2_048
 LABELS_MAX: Final = 16
 """Maximum number of labels per room."""
 
+DEPARTMENTS_MAX: Final = 16
+"""Maximum number of departments per room."""
+
 LABELS_ASKED_MAX: Final = 8
 """Maximum number of required labels in a request, and separately of preferred labels."""
 

@@ -28,6 +28,11 @@ def compare_catalogs(old: Catalog, new: Catalog, new_ids: Mapping[str, str]) -> 
 
 
 def _normalize_room(room: Room, new_ids: Mapping[str, str]) -> Room:
-    """Renaming a part does not change a joined room, and neither does the order of features, parts or faculties."""
+    """Renaming a part does not change a joined room, and neither does the order of any of a room's values."""
     parts = sorted(new_ids.get(part, part) for part in room.parts)
-    return room._replace(labels=tuple(sorted(room.labels)), parts=tuple(parts), kept_for=tuple(sorted(room.kept_for)))
+    return room._replace(
+        labels=tuple(sorted(room.labels)),
+        parts=tuple(parts),
+        kept_for=tuple(sorted(room.kept_for)),
+        departments=tuple(sorted(room.departments)),
+    )

@@ -26,6 +26,7 @@ from projections.rooms.domain.term_rules import REQUESTER_ROLE, Rejection
 from projections.rooms.history.columns import CLOSED, CONFIRMED, DENIED, HELD, RELEASED, RESULTS, RequestColumns
 from projections.rooms.history.records import MoveRecord, RequestParameters, TermRoomHistory
 from projections.rooms.policies.base import RoomSelection
+from projections.rooms.policies.departments import CourseNames
 
 DISMISSED: Final = "Dismissed"
 """The kind of step in which a correction dismissed a denied request."""
@@ -92,6 +93,10 @@ class Booking:
     @property
     def faculty(self) -> str:
         return self.history.faculties[self.faculty_id]
+
+    @property
+    def course_names(self) -> CourseNames:
+        return CourseNames(self.faculty, self.history.programs[self.faculty_id, self.program_id])
 
     @property
     def program(self) -> str:

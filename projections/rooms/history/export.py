@@ -285,9 +285,14 @@ def _room_bodies(catalog: Catalog) -> list[Body]:
 
 
 def _room_body(room: Room) -> Body:
-    """Return the fields of a room, omitting `labels`, `parts` and `kept_for` if they are empty."""
+    """Return the fields of a room, omitting the optional ones that are empty."""
     kept_for = [faculty._asdict() for faculty in room.kept_for]
-    optional_fields = {"labels": list(room.labels), "parts": list(room.parts), "kept_for": kept_for}
+    optional_fields = {
+        "labels": list(room.labels),
+        "parts": list(room.parts),
+        "kept_for": kept_for,
+        "departments": list(room.departments),
+    }
     optional_fields = {name: value for name, value in optional_fields.items() if value}
     return dict(zip(Room._fields[:PLAIN_FIELDS], room, strict=False)) | optional_fields
 
@@ -317,7 +322,8 @@ def _read_room(body: Body) -> Room:
     kept_for = tuple(OwningFaculty(**faculty) for faculty in body.get("kept_for", ()))
     labels = tuple(body.get("labels", ()))
     parts = tuple(body.get("parts", ()))
-    return Room(body["id"], body["kind"], body["building"], body["seats"], labels, parts, kept_for)
+    departments = tuple(body.get("departments", ()))
+    return Room(body["id"], body["kind"], body["building"], body["seats"], labels, parts, kept_for, departments)
 
 
 def _to_json_types(value: Any) -> Any:

@@ -22,6 +22,7 @@ from projections.rooms.planning.solver.plan_types import Progress
 from projections.rooms.planning.solver.planner import plan_rooms
 from projections.rooms.planning.term_bookings import Outcomes, TermBooking
 from projections.rooms.planning.trial.booking_changes import BookingChanges
+from projections.rooms.planning.trial.department_counts import count_department_rooms
 from projections.rooms.planning.trial.dry_run import DryRun
 from projections.rooms.planning.trial.partial_rooms import rows_with_nearly_free_rooms, rows_with_partial_rooms
 from projections.rooms.planning.trial.preview_rows import RowPreparer
@@ -34,6 +35,7 @@ from projections.rooms.planning.trial.room_details import (
 )
 from projections.rooms.planning.trial.row_clashes import rows_with_clashes, rows_with_held_rooms
 from projections.rooms.planning.trial.row_requests import RequestTrial, RoomPlanner, is_plannable_section
+from projections.rooms.policies.departments import has_departments
 from projections.rooms.state.term import Term
 
 
@@ -86,10 +88,17 @@ class ImportPreview:
         planned_preview = self._run(wishes, term, options, planner, context)
         if all(row.has_room for row in planned_preview.rows):
             return planned_preview
-        in_order = unplanned._run(wishes, term, options._replace(in_order=True), planner, context)
+        # Like the plan, the comparison ignores departments, which would otherwise cost the list its plan by chance.
+        compared = unplanned
+        if has_departments(unplanned._dry_run.term(term).catalog):
+            compared = unplanned._copy()
+            compared._dry_run.ignore_departments()
+        in_order = compared._run(wishes, term, options._replace(in_order=True), planner, context)
         pairs = zip(planned_preview.rows, in_order.rows, strict=True)
         if all(row.has_room for row, ordered_row in pairs if ordered_row.has_room and not ordered_row.elsewhere):
             return planned_preview
+        if compared is not unplanned:
+            in_order = unplanned._run(wishes, term, options._replace(in_order=True), planner, context)
         return in_order._replace(options=options, is_plan_dropped=True)
 
     def _copy(self) -> ImportPreview:
@@ -253,6 +262,7 @@ class ImportPreview:
             rows=list(rows.values()),
             crowded_count=count_crowded(dry_run, open_term) if options.move else 0,
             listed_crowded_count=count_crowded_rows(dry_run, open_term, rows, context.history),
+            department_counts=count_department_rooms(dry_run, dry_run.term(term), rows),
         )
 
     def _apply_term_rules(self, term: Term, options: ImportOptions, context: ListContext) -> ImportOptions:

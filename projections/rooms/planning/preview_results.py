@@ -200,6 +200,13 @@ class UnlistedMember(NamedTuple):
     is_removed: bool
 
 
+class DepartmentCounts(NamedTuple):
+    """The list's classes that have a room and fit one of their department's, by whether they have such a room."""
+
+    in_own_room: int = 0
+    elsewhere: int = 0
+
+
 class ListPreview(NamedTuple):
     """The previewed result of a whole import, and the steps that produce it.
 
@@ -248,6 +255,7 @@ class ListPreview(NamedTuple):
     missing_members: Sequence[UnlistedMember] = ()
     crowded_count: int = 0
     listed_crowded_count: int = 0
+    department_counts: DepartmentCounts = DepartmentCounts()
     changes: ListChanges = ListChanges()
     questions: Sequence[CorrectPlacements] = ()
     unfinished: Sequence[SupersededAllocation] = ()

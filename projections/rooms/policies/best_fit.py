@@ -149,7 +149,13 @@ _Ranked = tuple[int, int]
 
 
 def best_fit(
-    catalog: Catalog, free: int, classrooms: int, labs: int, partial: bool, fit: Requirements = ANY
+    catalog: Catalog,
+    free: int,
+    classrooms: int,
+    labs: int,
+    partial: bool,
+    fit: Requirements = ANY,
+    department_rooms: int = 0,
 ) -> RoomSelection | None:
     """Choose among the free rooms that meet the requirements, or return None if the request must be denied.
 
@@ -157,13 +163,15 @@ def best_fit(
 
     1. rooms that match more preferences
     2. single rooms before joined rooms
-    3. all rooms in one building, if a building has enough
-    4. the smallest rooms if a capacity is required, otherwise catalog order
+    3. the `department_rooms` (`departments.preferred_department_rooms`)
+    4. all rooms in one building, if a building has enough
+    5. the smallest rooms if a capacity is required, otherwise catalog order
 
     Labs, mobile labs and partial proposals are handled as in `base.choose_with_mobile_labs` (requirement A7).
     """
     index = catalog_index(catalog)
     levels = preference_levels(index, available_rooms(catalog, free, fit), fit.wishes)
+    levels = with_department_rooms_first(levels, department_rooms)
     if classrooms + labs == 1:
         return _choose_one_room(index, levels, bool(labs), fit.seats)
     classroom_pool = _RoomPool(catalog, (level & ~index.labs for level in levels), bool(fit.seats))
@@ -187,12 +195,19 @@ BY_FIT: Final = Policy(2, BEST_FIT, best_fit)
 
 
 def choose_rooms(
-    policy: Policy, catalog: Catalog, free: int, classrooms: int, labs: int, partial: bool, fit: Requirements | None
+    policy: Policy,
+    catalog: Catalog,
+    free: int,
+    classrooms: int,
+    labs: int,
+    partial: bool,
+    fit: Requirements | None,
+    department_rooms: int,
 ) -> RoomSelection | None:
     """Choose rooms with `policy`, or with `best_fit` if the request has requirements (`fit`)."""
     if fit is None:
         return policy.choose(catalog, free, classrooms, labs, partial)
-    return best_fit(catalog, free, classrooms, labs, partial, fit)
+    return best_fit(catalog, free, classrooms, labs, partial, fit, department_rooms)
 
 
 def preference_levels(index: CatalogIndex, found: int, wishes: Sequence[str]) -> Sequence[int]:
@@ -213,6 +228,13 @@ def preference_levels(index: CatalogIndex, found: int, wishes: Sequence[str]) ->
         for room_mask in reversed(rooms_by_match_count)
         for level in (room_mask & ~index.joined, room_mask & index.joined)
     ]
+
+
+def with_department_rooms_first(levels: Sequence[int], department_rooms: int) -> Sequence[int]:
+    """Split each group of equally ranked rooms into those of the request's departments and the others."""
+    if not department_rooms:
+        return levels
+    return [rooms for level in levels for rooms in (level & department_rooms, level & ~department_rooms) if rooms]
 
 
 def _choose_one_room(index: CatalogIndex, levels: Sequence[int], is_lab: bool, seats: int) -> RoomSelection | None:

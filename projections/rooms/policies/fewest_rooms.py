@@ -79,11 +79,11 @@ def _spaces(catalog: Catalog) -> dict[Room, int]:
 
 
 def choose_by_fit(
-    catalog: Catalog, free: int, classrooms: int, labs: int, partial: bool, fit: Requirements
+    catalog: Catalog, free: int, classrooms: int, labs: int, partial: bool, fit: Requirements, department_rooms: int = 0
 ) -> RoomSelection | None:
     """Choose rooms like `best_fit`, also for a spread request."""
     if classrooms or labs:
-        return best_fit(catalog, free, classrooms, labs, partial, fit)
+        return best_fit(catalog, free, classrooms, labs, partial, fit, department_rooms)
     rooms = rooms_for_headcount(catalog, free, fit, fit.headcount)
     is_granted = rooms and (partial or seats_in(catalog, rooms) >= fit.headcount)
     return RoomSelection(tuple(sorted(rooms)), (), ()) if is_granted else None

@@ -41,6 +41,7 @@ from projections.rooms.policies.best_fit import (
     reserved_for_others,
     rooms_suitable_for,
 )
+from projections.rooms.policies.departments import preferred_department_rooms
 from projections.rooms.policies.fewest_rooms import choose_by_fit
 from projections.rooms.queries.occupancy import Occupancy
 from projections.rooms.queries.room_uses import RoomUse
@@ -253,7 +254,8 @@ def build_explanation(chronicle: RequestHistory, number: int) -> ResultExplanati
     planned_selection = booking.proposed_rooms if parameters.policy in (PLANNED, OVER_CAPACITY) else None
     if booking.room_count:
         seats = 0
-        selection, missing_count = _rerun_policy(catalog, free_rooms, parameters, planned_selection)
+        own_rooms = preferred_department_rooms(catalog, booking.course_names, requirements)
+        selection, missing_count = _rerun_policy(catalog, free_rooms, own_rooms, parameters, planned_selection)
     else:
         obtainable = planned_selection or choose_by_fit(catalog, free_rooms, 0, 0, True, requirements) or _NO_ROOMS
         seats = seats_in(catalog, obtainable.classrooms)
@@ -319,7 +321,11 @@ def build_explanation(chronicle: RequestHistory, number: int) -> ResultExplanati
 
 
 def _rerun_policy(
-    catalog: Catalog, free_rooms: int, parameters: RequestParameters, planned_selection: RoomSelection | None
+    catalog: Catalog,
+    free_rooms: int,
+    own_rooms: int,
+    parameters: RequestParameters,
+    planned_selection: RoomSelection | None,
 ) -> tuple[RoomSelection, int]:
     """Return the rooms that a request got, and the number of requested rooms that were not available."""
     policy = POLICIES.get(POLICY_NAMES[parameters.policy], BY_FIT)
@@ -327,8 +333,7 @@ def _rerun_policy(
 
     def select(*, partial: bool) -> RoomSelection:
         return (
-            choose_rooms(policy, catalog, free_rooms, classrooms, labs, partial=partial, fit=parameters.fit)
-            or _NO_ROOMS
+            choose_rooms(policy, catalog, free_rooms, classrooms, labs, partial, parameters.fit, own_rooms) or _NO_ROOMS
         )
 
     selection = planned_selection or select(partial=parameters.partial)

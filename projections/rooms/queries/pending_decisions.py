@@ -20,6 +20,7 @@ from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CONFIRMED, DENIED, RELEASED
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.policies.best_fit import best_fit
+from projections.rooms.policies.departments import preferred_department_rooms
 from projections.rooms.policies.fewest_rooms import choose_by_fit, rooms_for_headcount
 from projections.rooms.queries.availability import Availability
 from projections.rooms.queries.denial_trace import DenialTrace
@@ -127,7 +128,7 @@ def pending_decisions(
     candidates += _cross_term_collisions(history, term)
     candidates += _sections_of_removed_people(history, term, today, minute)
     for placed_section in query.over_capacity_sections():
-        if pending_section := _build_over_capacity_section(placed_section, availability, remaining_times):
+        if pending_section := _build_over_capacity_section(history, placed_section, availability, remaining_times):
             candidates.append(pending_section)
     upcoming_sections = (
         pending_section for pending_section in candidates if pending_section.when.times.overlaps(remaining_times)
@@ -198,7 +199,8 @@ def _choose_free_rooms(
     if booking.headcount and not (section.is_denied or booking.parameters.labs):
         counts = 0, 0  # the granted number of rooms might not seat everyone
     free_mask &= catalog.rooms_open_to(section.faculty_id)
-    selection = choose_by_fit(catalog, free_mask, *counts, False, section.fit)
+    own_rooms = preferred_department_rooms(catalog, booking.course_names, section.fit)
+    selection = choose_by_fit(catalog, free_mask, *counts, False, section.fit, own_rooms)
     return tuple(catalog.ids[position] for positions in selection or () for position in positions)
 
 
@@ -358,7 +360,7 @@ def _build_unplaced_section(shortage: RoomShortage, remaining_times: Times) -> P
 
 
 def _build_over_capacity_section(
-    section: PlacedSection, availability: Availability, remaining_times: Times
+    history: RequestHistory, section: PlacedSection, availability: Availability, remaining_times: Times
 ) -> PendingSection | None:
     """Describe the smallest room that the section still outgrows, with the room that an amendment would choose."""
     catalog = availability.catalog
@@ -378,9 +380,11 @@ def _build_over_capacity_section(
     requirements = section.fit._replace(seats=max(seats for seats, _ in too_large))
     free_mask = availability.free_during(dated_times.times & remaining_times) | catalog.bits[catalog.ids.index(room.id)]
     labs = int(room.kind == LAB)
-    selection = best_fit(
-        catalog, free_mask & catalog.rooms_open_to(section.faculty_id), 1 - labs, labs, False, requirements
+    free_mask &= catalog.rooms_open_to(section.faculty_id)
+    own_rooms = preferred_department_rooms(
+        catalog, history.booking_by_number(section.request).course_names, requirements
     )
+    selection = best_fit(catalog, free_mask, 1 - labs, labs, False, requirements, own_rooms)
     larger = next((catalog.rooms[position] for positions in selection or () for position in positions), None)
     return _build_pending_section(OVER_CAPACITY, section, dated_times)._replace(
         fit=requirements, room=room, larger=larger

@@ -21,6 +21,7 @@ from projections.rooms.history.records import OccupiedRoom
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.policies.base import RoomSelection
 from projections.rooms.policies.best_fit import available_rooms, best_fit, catalog_index, rooms_suitable_for
+from projections.rooms.policies.departments import preferred_department_rooms
 from projections.rooms.policies.fewest_rooms import choose_by_fit
 from projections.rooms.policies.other_times import TeachingHours
 from projections.rooms.policies.planned import planned_room
@@ -331,11 +332,9 @@ class _Remedies:
         return HELD in states or (CONFIRMED in states and denial.row not in open_denials(self._history, term))
 
     def _choose_rooms(self, requirements: Requirements, free_mask: int, *, partial: bool = False) -> Sequence[str]:
-        return self._room_names(
-            choose_by_fit(
-                self._catalog, free_mask, self._parameters.classrooms, self._parameters.labs, partial, requirements
-            )
-        )
+        counts = self._parameters.classrooms, self._parameters.labs
+        own_rooms = preferred_department_rooms(self._catalog, self._booking.course_names, requirements)
+        return self._room_names(choose_by_fit(self._catalog, free_mask, *counts, partial, requirements, own_rooms))
 
     def _first_free_room(self, requirements: Requirements) -> str | None:
         times = self._times_at(requirements.hours)
@@ -393,4 +392,5 @@ class _Remedies:
         times = searched_hours(requirements.times, self._calendar, self._first_day)
         free_mask = self._occupancy.free_rooms(booking.faculty_id, times) & ~excluded_rooms
         labs = int(room.kind == LAB or holder.mobile)
-        return self._room_names(best_fit(self._catalog, free_mask, 1 - labs, labs, False, requirements))
+        own_rooms = preferred_department_rooms(self._catalog, booking.course_names, requirements)
+        return self._room_names(best_fit(self._catalog, free_mask, 1 - labs, labs, False, requirements, own_rooms))

@@ -5,12 +5,14 @@ from itertools import chain
 from typing import NamedTuple
 
 from projections.rooms.domain.catalog import LAB
+from projections.rooms.domain.name_matching import distinct_names
 from projections.rooms.domain.requirements import Requirements, allocation_requirements
 from projections.rooms.events import OVER_CAPACITY
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.policies.base import PLANNED
 from projections.rooms.policies.best_fit import rooms_suitable_for
+from projections.rooms.policies.departments import own_department_rooms, preferred_department_rooms
 from projections.rooms.queries.explanations import BlockingRequest, find_blocking_requests
 from projections.rooms.queries.occupancy import Occupancy
 
@@ -18,7 +20,7 @@ from projections.rooms.queries.occupancy import Occupancy
 class RoomReason(NamedTuple):
     """One reason. docs/use/rules.md lists the codes.
 
-    - `names`: the features, faculties, terms, building or list concerned
+    - `names`: the features, faculties, departments, terms, building or list concerned
     - `seq`: the event of a closure, choice or move
     - `blockers`: the bookings that had the room
     """
@@ -160,6 +162,8 @@ class _Decision:
             return RoomReason("preferences", self._missing_labels(self._position, requirements.wishes))
         if rank != rival_rank:
             return RoomReason("joined" if rank > rival_rank else "plan")
+        if (reason := self._department_reason(rivals)) is not None:
+            return reason
         buildings = {catalog.rooms[position].building for position in self._given}
         if len(buildings) == 1 and room.building not in buildings:
             if len(self._given) > 1:
@@ -169,6 +173,25 @@ class _Decision:
         if requirements.seats and all(room.seats > catalog.rooms[position].seats for position in rivals):
             return RoomReason("larger")
         return RoomReason("plan" if self._is_preselected else "list_order")
+
+    def _department_reason(self, rivals: Sequence[int]) -> RoomReason | None:
+        """Return a reason if departments rank this room apart from the otherwise equal `rivals` that were given."""
+        booking, catalog = self._booking, self._catalog
+        course, requirements = booking.course_names, booking.requirements
+        if allocation_requirements(booking.parameters.fit) is None and not self._is_preselected:
+            return None  # its policy takes the first free rooms
+        preferred = preferred_department_rooms(catalog, course, requirements)
+        has_preferred_rooms = all(preferred >> position & 1 for position in rivals)
+        is_preferred = bool(preferred >> self._position & 1)
+        if is_preferred and not has_preferred_rooms:
+            return RoomReason("plan")
+        is_own = own_department_rooms(catalog, course, requirements) >> self._position & 1
+        if is_own and not is_preferred and all(catalog.rooms[each].seats < self._room.seats for each in rivals):
+            return RoomReason("department_too_large")
+        if has_preferred_rooms and not is_preferred:
+            names = (department for position in rivals for department in catalog.rooms[position].departments)
+            return RoomReason("department", distinct_names(names))
+        return None
 
     def _buildings_of_course(self) -> set[str]:
         """Return the buildings of the course's other sections, as the import's plan saw them."""

@@ -38,6 +38,7 @@ from projections.rooms.domain.transaction_ids import (
 )
 from projections.rooms.event_encoding import STORED_FORMS, Stamp, attribution_of, stamp_of
 from projections.rooms.policies.base import RoomSelection
+from projections.rooms.policies.departments import CourseNames
 from projections.rooms.state import outcomes
 from projections.rooms.state.allocation_index import merge_room_masks, schedule_of, weekly_schedule
 from projections.rooms.state.holds import Hold, Holds
@@ -226,6 +227,9 @@ class WriteModel:
                 is_held=True,
                 hours=reserved_event.times,
             )
+
+    def course_names(self, faculty_id: int, program_id: int) -> CourseNames:
+        return CourseNames(self.faculties[faculty_id], self.programs[faculty_id, program_id])
 
     def confirmed_outcomes(
         self, term: Term, faculty_id: int | None = None

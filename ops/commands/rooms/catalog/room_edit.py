@@ -1,4 +1,4 @@
-"""`aulario room edit`: change one room's name, seats, features or reservations."""
+"""`aulario room edit`: change one room's name, seats, features, reservations or departments."""
 
 from collections.abc import Sequence
 from functools import partial
@@ -41,6 +41,7 @@ class RoomOptions(NamedTuple):
     name: str | None
     seats: int | None
     features: str | None
+    departments: str | None
     kept_for: Sequence[int]
     for_everyone: bool
 
@@ -52,10 +53,12 @@ class RoomOptions(NamedTuple):
             seats=shown.seats if self.seats is None else str(self.seats),
             features=shown.features if self.features is None else self.features,
             owner_ids=list(map(str, self.kept_for)) if changes_owners else shown.owner_ids,
+            departments=shown.departments if self.departments is None else self.departments,
         )
 
     def pasteable(self) -> list[str]:
         values = [("--name", self.name), ("--seats", self.seats), ("--features", self.features)]
+        values.append(("--departments", self.departments))
         values += [("--kept-for", faculty_id) for faculty_id in self.kept_for]
         options = [pasteable_option(option, value) for option, value in values if value is not None]
         return [*options, "--for-everyone"] if self.for_everyone else options
@@ -63,7 +66,9 @@ class RoomOptions(NamedTuple):
     def check(self, *, this_term: bool) -> None:
         """Raise click.UsageError if the options change nothing, or contradict each other."""
         if not self.pasteable():
-            raise click.UsageError("nothing to change: give --name, --seats, --features, --kept-for or --for-everyone")
+            raise click.UsageError(
+                "nothing to change: give --name, --seats, --features, --departments, --kept-for or --for-everyone"
+            )
         if self.kept_for and self.for_everyone:
             raise click.UsageError("give either --kept-for or --for-everyone")
         if this_term and not self._replace(name=None).pasteable():
@@ -75,6 +80,7 @@ class RoomOptions(NamedTuple):
 @click.option("--name", type=NON_EMPTY_NAME, metavar="NEW", help="The new name.")
 @click.option("--seats", type=click.IntRange(0, SEATS_MAX), metavar="N", help="The seats, or 0 if they are unknown.")
 @click.option("--features", metavar="LIST", help='All the room\'s features, separated by commas, or "" for none.')
+@click.option("--departments", metavar="LIST", help='The departments that get first call on it, or "" for none.')
 @click.option(
     "--kept-for", type=FACULTY_ID, multiple=True, metavar="ID", help="Keep the room for this faculty. May be repeated."
 )
@@ -85,7 +91,7 @@ class RoomOptions(NamedTuple):
     help="Whether a joined room gains and loses seats and features with its part ROOM (default: ask).",
 )
 @click.option("--term", type=NON_EMPTY_NAME, help="The term (default: the current one).")
-@click.option("--this-term", is_flag=True, help="Change seats, features and reservations in no other term.")
+@click.option("--this-term", is_flag=True, help="Change no other term, except for a new name.")
 @yes_option
 @dry_run_option
 @as_option
@@ -103,7 +109,7 @@ def edit(
     output: str,
     **values: Any,
 ) -> None:
-    """Change a room's name, seats, features or reservations. Requires an operator's key and an up-to-date log.
+    """Change a room's name, seats, features, departments or faculties. Needs an operator's key and an up-to-date log.
 
     A new name applies to the other terms and to the time between terms too. The room keeps its bookings and closures,
     and its joined rooms and the rules follow it. The other changes go to later terms, unless you pass --this-term.

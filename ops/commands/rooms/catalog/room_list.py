@@ -53,7 +53,7 @@ COLUMNS = (
     "id", "kind", "building", "seats", "labels", "state", "faculty", "program", "transaction", "kept_for", "group",
     "hours",
 )  # fmt: skip
-APPENDED_COLUMNS = ("also", "dates", "closed", "other_terms")
+APPENDED_COLUMNS = ("also", "dates", "closed", "other_terms", "departments")
 
 
 @click.command("list")
@@ -186,6 +186,7 @@ def _print_rooms(selected_rows: Sequence[Mapping[str, Any]], output: str) -> Non
             **row,
             "labels": ", ".join(row["labels"]),
             "kept_for": "; ".join(row["kept_for"]),
+            "departments": ", ".join(row["departments"]) or None,
             "hours": ", ".join(row["hours"]),
             "also": "; ".join(row.get("also", ())) or None,
         }
@@ -201,7 +202,9 @@ def _print_rooms(selected_rows: Sequence[Mapping[str, Any]], output: str) -> Non
             row["hours"] = format_hours_compactly(
                 tuple(slot for text in fields["hours"] for slot in parse_meeting_times([text]))
             )
-        optional_columns = "dates", "closed", "other_terms", "faculty", "labels", "kept_for", "kind", "building", "also"
+        optional_columns = (
+            "dates", "closed", "other_terms", "faculty", "labels", "departments", "kept_for", "kind", "building", "also"
+        )  # fmt: skip
         print_compact_table(
             rows,
             columns,
@@ -233,6 +236,7 @@ def _room_row(state: RoomState) -> dict[str, Any]:
         "program": None,
         "transaction": None,
         "kept_for": tuple(map(str, room.kept_for)),
+        "departments": room.departments,
         "group": None,
         "hours": [],
         "display_name": None,

@@ -50,6 +50,7 @@ class RoomRow(Struct):
     seats: int | None
     labels: Sequence[str]
     state: Annotated[State, Meta(description="For the whole week or, in a search for free rooms, at those times.")]
+    departments: Annotated[Sequence[str], Meta(description="The subjects or faculties that get first call on it.")]
 
 
 class RoomList(Struct, omit_defaults=True):
@@ -81,7 +82,15 @@ async def list_rooms(call: Call, parameters: RoomQuery) -> RoomList:
     call.require_visible_term(term.name, term.seq)
     building = resolve_filter_names(call.api, term, building=parameters.building).building
     rooms = [
-        RoomRow(room.id, room.building, cast(Kind, room.kind), room.seats or None, room.labels, cast(State, state))
+        RoomRow(
+            room.id,
+            room.building,
+            cast(Kind, room.kind),
+            room.seats or None,
+            room.labels,
+            cast(State, state),
+            room.departments,
+        )
         for room, state, *_ in _select_room_states(call.api, term, parameters)
         if building in (None, room.building)
         and parameters.kind in (None, room.kind)

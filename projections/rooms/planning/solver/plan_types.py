@@ -14,12 +14,14 @@ class Section(NamedTuple):
 
     Sections with the same `faculty_id` and `program_id` belong to one course, as do the term's existing allocations
     with those ids. `is_lab` is true for a request for a lab, which may get a classroom as a mobile lab.
+    `department_rooms` are its `preferred_department_rooms`, which affect only which room it gets, and never whether.
     """
 
     faculty_id: int
     program_id: int
     fit: Requirements
     is_lab: bool = False
+    department_rooms: int = 0
 
 
 class Move(NamedTuple):

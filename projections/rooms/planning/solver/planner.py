@@ -360,7 +360,7 @@ def _explain_unassigned(
             unassigned[index] = Unassigned(Cause.NO_SUITABLE_ROOM, ())
             continue
         cause = Cause.FULL_SLOT if index in competing_sections else Cause.NO_SINGLE_ROOM
-        anonymous_section = section._replace(program_id=0, fit=section.fit._replace(group=""))
+        anonymous_section = section._replace(program_id=0, department_rooms=0, fit=section.fit._replace(group=""))
         unassigned[index] = Unassigned(
             cause if problem.candidates[index] else Cause.ROOMS_TAKEN, other_times(anonymous_section)
         )

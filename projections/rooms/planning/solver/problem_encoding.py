@@ -14,6 +14,7 @@ from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.planning.solver.plan_types import Section
 from projections.rooms.planning.solver.term_rooms import MovableAllocation, TermRooms
 from projections.rooms.planning.solver.time_slots import time_slots
+from projections.rooms.policies.best_fit import with_department_rooms_first
 
 
 class PlanningProblem:
@@ -30,7 +31,9 @@ class PlanningProblem:
 
     - `candidates`: the suitable rooms that nothing outside the problem occupies
     - `nearly_free`: the further candidates that are taken on a few dates, each set with its number of such dates
-    - `levels`: the candidates grouped by rank, best first
+    - `ranks`: the candidates grouped by rank, best first
+    - `department_rooms`: the rooms that it prefers among those of one rank
+    - `levels`: the candidates grouped by both, best first
     - `slots`: the slots that it covers
     - `neighbors`: the sections that share a slot with it, including itself
     - `duration`: its weekly meeting time, in five-minute steps
@@ -48,6 +51,9 @@ class PlanningProblem:
         self._encode_rooms(rooms.catalog)
         self._encode_sections(rooms, new, movable)
         self._encode_nearly_free_rooms(rooms, nearly_free)
+        renumbered = cache(self._renumber_rooms)
+        self.department_rooms = [renumbered(section.department_rooms) for section in self.sections]
+        self.levels = list(map(with_department_rooms_first, self.ranks, self.department_rooms))
         self.calendar = rooms.calendar
         self._encode_conflicts(rooms.calendar)
 
@@ -76,9 +82,9 @@ class PlanningProblem:
             *(_possible_rooms(rooms, allocation) for allocation in movable),
         ]
         self.candidates = [renumbered(choice) for choice in choices]
-        self.levels: list[list[int]] = []
+        self.ranks: list[list[int]] = []
         for section, choice in zip(self.sections, choices, strict=True):
-            self.levels.append([renumbered(level) for level in rooms.rank_rooms(section, choice)])
+            self.ranks.append([renumbered(level) for level in rooms.rank_rooms(section, choice)])
 
     def _encode_nearly_free_rooms(self, rooms: TermRooms, nearly_free: Sequence[Sequence[tuple[int, int]]]) -> None:
         renumbered = cache(self._renumber_rooms)
@@ -87,7 +93,7 @@ class PlanningProblem:
             self.nearly_free[index] = [(count, renumbered(choice)) for count, choice in by_count]
             for _, choice in by_count:
                 self.candidates[index] |= renumbered(choice)
-                self.levels[index] += map(renumbered, filter(None, rooms.rank_rooms(self.sections[index], choice)))
+                self.ranks[index] += map(renumbered, filter(None, rooms.rank_rooms(self.sections[index], choice)))
 
     def _encode_conflicts(self, calendar: TermCalendar | None) -> None:
         times = [section.fit.times for section in self.sections]

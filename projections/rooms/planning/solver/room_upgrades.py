@@ -1,7 +1,8 @@
 """Give the assigned sections better rooms, without taking a room from any of them.
 
 In order of importance, an assignment is better if it moves fewer existing allocations, has fewer taken dates, uses
-rooms of a higher rank (labs, preferences), spreads courses less over buildings, and leaves fewer seats empty.
+rooms of a higher rank (labs, preferences), gives more sections their departments' rooms, spreads courses less over
+buildings, and leaves fewer seats empty.
 """
 
 from collections import Counter, defaultdict
@@ -11,13 +12,15 @@ from random import Random
 from typing import Final
 
 from projections.rooms.domain.catalog import positions_in
+from projections.rooms.planning.solver.department_moves import move_into_department_rooms
 from projections.rooms.planning.solver.partial_assignment import NO_ROOM, Assignment, lowest_set_bit
 from projections.rooms.planning.solver.term_rooms import MovableAllocation
 
 BUILDING_COST: Final = 10**12
-RANK_COST: Final = 10**15
-TAKEN_DATE_COST: Final = 10**17
-MOVE_COST: Final = 10**18
+DEPARTMENT_COST: Final = 10**14
+RANK_COST: Final = 10**16
+TAKEN_DATE_COST: Final = 10**18
+MOVE_COST: Final = 10**19
 """Costs in units of one seat that is empty for five minutes. Each outweighs all lesser costs of an exchange."""
 
 ROOMS_TRIED: Final = 16
@@ -30,7 +33,7 @@ DISPLACED_MAX: Final = 2
 PASSES_MAX: Final = 6
 
 
-def improve_assignment(assignment: Assignment, fixed: Iterable[MovableAllocation], goes_on: Callable[[], bool]) -> None:
+def improve_assignment(assignment: Assignment, fixed: Sequence[MovableAllocation], goes_on: Callable[[], bool]) -> None:
     """Exchange rooms until a pass gains nothing, or `goes_on` returns false.
 
     `fixed` holds the existing allocations outside the problem, whose buildings attract their courses' other sections.
@@ -40,6 +43,9 @@ def improve_assignment(assignment: Assignment, fixed: Iterable[MovableAllocation
     # The search ignores preferences, so this quick pass runs even if the time is up.
     for section in sections:
         exchanges.improve_section(section, displaced_max=0)
+    if any(assignment.problem.department_rooms):
+        move_into_department_rooms(assignment, goes_on)
+        exchanges = _Exchanges(assignment, fixed)  # the moves have changed the courses' buildings
     exchanges.changed.update(sections)
     for _ in range(PASSES_MAX):
         # Displacing others is costly to try, and rarely succeeds for a section that the last pass left in place.
@@ -125,9 +131,14 @@ class _Exchanges:
         if len(course.in_building) < 2:
             return
         candidates, rooms = self._problem.candidates, self._assignment.rooms
+        # A shared building is not worth a department's room, so those who have one can only move to another.
+        own_rooms = self._problem.department_rooms
+        choices = [
+            own_rooms[each] if own_rooms[each] >> rooms[each] & 1 else candidates[each] for each in course.sections
+        ]
         candidate_buildings = []
         for building_rooms in self._room_mask_by_building.values():
-            if all(candidates[section] & building_rooms for section in course.sections):
+            if all(choice & building_rooms for choice in choices):
                 candidate_buildings.append(building_rooms)
         for building_rooms in self.random.sample(candidate_buildings, min(BUILDINGS_TRIED, len(candidate_buildings))):
             cost_before = self.total
@@ -203,10 +214,12 @@ class _Exchanges:
             cost = -MOVE_COST
         else:
             cost = problem.seats[room] * problem.duration[section]
-            for level in problem.levels[section]:
-                if level >> room & 1:
+            for rank in problem.ranks[section]:
+                if rank >> room & 1:
                     break
                 cost += RANK_COST
+            if problem.department_rooms[section] >> room & 1:
+                cost -= DEPARTMENT_COST
             if problem.nearly_free[section]:
                 cost += TAKEN_DATE_COST * problem.taken_date_count(section, room)
         return cost - course.in_building.get(problem.building[room], 0) * course.pair_cost

@@ -29,6 +29,7 @@ from projections.rooms.policies.best_fit import (
     preference_levels,
     rooms_suitable_for,
 )
+from projections.rooms.policies.departments import preferred_department_rooms
 from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.term import Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel
@@ -70,6 +71,9 @@ def movable_allocations(
         else:
             continue
         if allocation is not None and requested_times(term.calendar, allocation.section.fit.times):
+            course = state.course_names(key[0], outcome.program_id)
+            if own_rooms := preferred_department_rooms(term.catalog, course, allocation.section.fit):
+                allocation = allocation._replace(section=allocation.section._replace(department_rooms=own_rooms))
             is_chosen = (key[0], allocation.transaction_id, term.catalog.ids[allocation.room]) in chosen_rooms
             allocations.append(allocation._replace(is_chosen=True) if is_chosen else allocation)
     return allocations
@@ -160,7 +164,10 @@ class TermRooms:
         return [level for kind in kinds for level in preference_levels(self._catalog_index, kind, section.fit.wishes)]
 
     def best_fit(self, section: Section) -> int | None:
-        """Return the room that the server would choose for the section without a plan, or None for a denial."""
+        """Return the room that the server would choose for the section without a plan, or None for a denial.
+
+        Departments are left out, so that the same sections get a room with and without them.
+        """
         labs = int(section.is_lab)
         selection = best_fit(self.catalog, self._free_rooms(section), 1 - labs, labs, False, section.fit)
         return None if selection is None else (*selection.classrooms, *selection.labs, *selection.mobile)[0]

@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from typing import Any, Final
 
 from es.machine import Accepted, Decision, ReadResult
@@ -34,6 +35,8 @@ from projections.rooms.events import Reinstated, faculty_actor
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.planning.import_ids import derive_next_id
 from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.solver.plan_types import Section
+from projections.rooms.policies.departments import CourseNames, preferred_department_rooms
 from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.term import Term
 from projections.rooms.state.write_model import WriteModel
@@ -101,6 +104,24 @@ class DryRun:
                 term.set_calendar(calendar, ())
                 term.neighbors = self.state.overlapping_terms(term_name, calendar)
         return term
+
+    def ignore_departments(self) -> None:
+        """Decide further requests as if no room had a department."""
+        self._machine.settings = replace(self._machine.settings, prefers_department_rooms=False)
+
+    def course_names(self, faculty_id: int, program: str) -> CourseNames:
+        """Return the names that the log has for a course, or will have after its first request."""
+        faculty = self.state.faculties.get(faculty_id, self.faculties.get(faculty_id, ""))
+        return CourseNames(faculty, program)
+
+    def section_to_plan(self, term: Term, faculty_id: int, program: str, fit: Requirements, *, is_lab: bool) -> Section:
+        return Section(
+            faculty_id,
+            self.program_id(faculty_id, program),
+            fit._replace(details=(), origin=(), accounts=(), assignments=()),  # equal demands must compare equal
+            is_lab,
+            preferred_department_rooms(term.catalog, self.course_names(faculty_id, program), fit),
+        )
 
     def outcome(self, request: ImportedRequest) -> TransactionOutcome | None:
         return self.state.find_outcome(request.faculty_id, request_id_of(request.transaction_id))

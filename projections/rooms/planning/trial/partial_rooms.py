@@ -66,7 +66,7 @@ def rows_with_nearly_free_rooms(dry_run: DryRun, term: Term, rows: RowsByIndex) 
             )
         except InvalidDates:
             continue
-        if room := best_nearly_free_room(row.wish._replace(fit=requirements), term, dry_run.since):
+        if room := best_nearly_free_room(row.wish._replace(fit=requirements), term, dry_run):
             updated[index] = row._replace(nearly_free_room=room)
     return updated
 

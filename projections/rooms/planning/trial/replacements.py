@@ -154,7 +154,7 @@ class ReplacementTrial:
         for room in (*named_rooms, *former_rooms):
             if is_suitable(room, request, term) and is_only_nearly_free(request, room, term, self._dry_run.since):
                 return room
-        return best_nearly_free_room(request, term, self._dry_run.since)
+        return best_nearly_free_room(request, term, self._dry_run)
 
     def _denied_attempt(self, index: int) -> PreviewRow:
         """Return a row's request before the release. It needs its own id, because its denial is final."""

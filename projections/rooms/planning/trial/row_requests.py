@@ -16,7 +16,7 @@ from projections.rooms.planning.preview_results import (
     PreviewRow,
     RowsByIndex,
 )
-from projections.rooms.planning.solver.plan_types import Plan, Section
+from projections.rooms.planning.solver.plan_types import Plan
 from projections.rooms.planning.term_bookings import ImportHistory
 from projections.rooms.planning.trial.chosen_rooms import find_chosen_rooms
 from projections.rooms.planning.trial.dry_run import DryRun
@@ -112,7 +112,7 @@ class RequestTrial:
     def _best_nearly_free_room(self, index: int) -> str | None:
         if not self._books_around_dates:
             return None
-        return best_nearly_free_room(self._rows[index].wish, self._dry_run.term(self._term), self._dry_run.since)
+        return best_nearly_free_room(self._rows[index].wish, self._dry_run.term(self._term), self._dry_run)
 
     def _plan_room(self, index: int, room: str | None) -> None:
         self._rows[index] = with_planned_room(self._rows[index], room, self._dry_run.term(self._term))
@@ -249,13 +249,7 @@ class RequestTrial:
         open_term = self._dry_run.term(self._term)
         requests = [self._rows[index].wish for index in preview.sections]
         sections = [
-            Section(
-                request.faculty_id,
-                self._dry_run.program_id(request.faculty_id, request.program),
-                # Equal demands must compare equal.
-                request.requirements._replace(details=(), origin=(), accounts=(), assignments=()),
-                bool(request.labs),
-            )
+            self._dry_run.section_to_plan(open_term, *request.course, request.requirements, is_lab=bool(request.labs))
             for request in requests
         ]
         named = {index: request.room for index, request in enumerate(requests) if request.keeps_room}

@@ -27,6 +27,7 @@ from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.preview_results import PreviewRow
 from projections.rooms.planning.trial.dry_run import NO_CORRECTION, DryRun
 from projections.rooms.policies.best_fit import available_rooms, best_fit
+from projections.rooms.policies.departments import preferred_department_rooms
 from projections.rooms.state.term import Term
 
 _BOOKINGS_PER_SEARCH: Final = 200
@@ -38,7 +39,7 @@ def may_be_booked_around_dates(request: ImportedRequest, term: Term) -> bool:
     return is_class and term.calendar is not None
 
 
-def best_nearly_free_room(request: ImportedRequest, term: Term, since: str) -> str | None:
+def best_nearly_free_room(request: ImportedRequest, term: Term, dry_run: DryRun) -> str | None:
     """Return the suitable room with the fewest taken dates, or None if a room is free or none is nearly free."""
     if not may_be_booked_around_dates(request, term):
         return None
@@ -48,9 +49,10 @@ def best_nearly_free_room(request: ImportedRequest, term: Term, since: str) -> s
     if rooms & available_rooms(catalog, term.free_at(requirements.times), ANY):
         return None
     free_during = partial(_rooms_free_for, term)
-    for level in nearly_free_rooms_in_term(requirements.times, term.calendar, since, rooms, free_during):
+    own_rooms = preferred_department_rooms(catalog, dry_run.course_names(*request.course), requirements)
+    for level in nearly_free_rooms_in_term(requirements.times, term.calendar, dry_run.since, rooms, free_during):
         parts = catalog.mask(positions_in(level))
-        if selection := best_fit(catalog, parts, request.classrooms, request.labs, False, requirements):
+        if selection := best_fit(catalog, parts, request.classrooms, request.labs, False, requirements, own_rooms):
             return catalog.ids[(*selection.classrooms, *selection.labs, *selection.mobile)[0]]
     return None
 

@@ -1,4 +1,4 @@
-"""/aulas/editar, the form for one room's name, seats, features and reservations."""
+"""/aulas/editar, the form for one room's name, seats, features, reservations and departments."""
 
 from collections.abc import Sequence
 from contextlib import suppress
@@ -84,6 +84,7 @@ def build_routes(config: ClusterConfig, follower: LogFollower, pending_lists: Pe
             seats=str(form.get("puestos", "")),
             features=str(form.get("caracteristicas", "")),
             owner_ids=TypedRoom.of(shown).owner_ids if room.parts else list(map(str, form.getlist("facultad"))),
+            departments=str(form.get("departamentos", TypedRoom.of(shown).departments)),
         )
         try:
             edit = RoomEdit(term, shown, parse_room_edit(config, shown, typed))

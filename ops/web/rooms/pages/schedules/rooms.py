@@ -73,6 +73,7 @@ _OPTIONAL_COLUMNS: Final = (
     ("placements.also",),
     ("placements.dates",),
     ("placements.closed",),
+    ("rooms.departments",),
 )
 """Groups of table columns, by translation key. A group appears if its last column has a value in any row."""
 
@@ -284,6 +285,7 @@ def _room_cells(cell: RoomCell, translate: Translations) -> dict[str, object]:
         "rooms.seats": room.seats,
         "rooms.state": translate.table("rooms.states")[cell.display_state],
         "rooms.kept_for": "; ".join(map(str, room.kept_for)),
+        "rooms.departments": ", ".join(room.departments),
         "placements.closed": closure_in_words(cell.closure, translate) if cell.closure else "",
     }
 
