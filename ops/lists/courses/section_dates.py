@@ -13,7 +13,15 @@ from typing import NamedTuple
 from projections.rooms.domain.limits import DATES_MAX
 from projections.rooms.domain.meeting_times import Hours, Weeks, restrict_to_weeks, spans_of, week_mask
 from projections.rooms.domain.periods import Times, union
-from projections.rooms.domain.requested_dates import all_day_times, has_several_meetings, listed_dates, series_days
+from projections.rooms.domain.requested_dates import (
+    all_day_times,
+    has_several_meetings,
+    listed_dates,
+    series_days,
+    skips_breaks,
+    weekly_spans,
+    weekly_summary,
+)
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar, times_within_term
 
@@ -50,8 +58,20 @@ class RowSchedule(NamedTuple):
 
     def meetings(self, calendar: TermCalendar) -> Times:
         """Return the row's meetings in a term. It skips breaks, unless all its meetings lie in them."""
-        times = Times.of(self.hours) & self.days(calendar)
+        days = self.days(calendar)
+        times = Times.of(self.hours) & days
+        if calendar.exchanges and not self._is_stored_form(calendar):
+            times = Times.of_spans(weekly_spans(self.hours, days, calendar, self._is_series(calendar))) & days
         return times_within_term(calendar, times, class_days_only=True) or times_within_term(calendar, times)
+
+    def _is_stored_form(self, calendar: TermCalendar) -> bool:
+        return self.is_single_date and not _names_other_weekday(self, calendar)
+
+    def _is_series(self, calendar: TermCalendar) -> bool:
+        first = str(self.first or "")
+        last = str(self.last or "")
+        stated = Requirements(hours=self.hours, weeks=self.weeks, first=first, last=last, skips_breaks=True)
+        return skips_breaks(stated, calendar)
 
 
 def with_exact_dates(
@@ -65,9 +85,9 @@ def with_exact_dates(
         return requirements, weekly_times == Times.of(restrict_to_weeks(requirements.hours, requirements.weeks))
     requested_times = union(row.meetings(calendar) for row in rows)
     on_class_days = times_within_term(calendar, requested_times, class_days_only=True)
-    skips_breaks = is_series and bool(on_class_days)
+    omits_breaks = is_series and bool(on_class_days)
     rounded = Times.of(requirements.hours) & _days_in_weeks(requirements.weeks, calendar)
-    rounded = times_within_term(calendar, rounded, skips_breaks)
+    rounded = times_within_term(calendar, rounded, omits_breaks)
     days = [day for row in rows for day in (row.first, row.last) if day]
     has_all_dates = len(days) == 2 * len(rows)
     if is_series and has_all_dates:
@@ -77,16 +97,21 @@ def with_exact_dates(
         rounded &= calendar.days(first, last)
     # Outside a series, a weekday and a week do not identify an exchanged day.
     exchanged_days = all_day_times(chain.from_iterable(calendar.exchanges), calendar)
-    needs_dates = not skips_breaks and exchanged_days.overlaps(requested_times | rounded)
-    if skips_breaks and requested_times != on_class_days:
+    needs_dates = not omits_breaks and exchanged_days.overlaps(requested_times | rounded)
+    if omits_breaks and requested_times != on_class_days:
         # A series would drop the rows that lie in breaks. If the dates are too many to list, no break is skipped.
         requirements = requirements._replace(skips_breaks=False)
     elif not needs_dates and (rounded == requested_times or any(_names_other_weekday(row, calendar) for row in rows)):
         return requirements, True
     spans = [span for meeting in spans_of(requirements.hours) for span in (Times((meeting,)) & requested_times).spans]
+    exchanged_times = requested_times & exchanged_days
+    spans += (exchanged_times - Times.of(requirements.hours)).spans  # a row for one week names the date's own weekday
     dates = listed_dates(calendar, spans, False)
     if len(dates) > DATES_MAX or (is_series and requirements.term_start):  # a list would not skip later breaks
         return requirements, False
+    if exchanged_times:
+        hours, weeks = weekly_summary(spans, calendar)  # as the servers store them, so that the two compare equal
+        requirements = requirements._replace(hours=hours, weeks=weeks)
     return requirements._replace(first="", last="", skips_breaks=False, dates=dates), True
 
 

@@ -132,7 +132,7 @@ def _seconds_until_last_meeting_ends(notice: Notice, now: Moment) -> int:
         times += [move.when for move in effect.moved]
     if not times:
         state = notice.change.after.to_state()
-        times.append(state.dated_times(Times.of(state.requirements.hours)))
+        times.append(state.dated_times(Times.of(state.requirements.times)))
     last = max((meeting for each in times for meeting in each.occurrences()), default=None)
     return 0 if last is None else 86_400 * (last.day - now.day).days + 60 * (last.end - now.minute)
 

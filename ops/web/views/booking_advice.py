@@ -15,8 +15,8 @@ from ops.web.authentication import SignedInUser
 from ops.web.views.links import request_url, url_with_query
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.headcount import headcount_as_seats
-from projections.rooms.domain.meeting_times import hour_texts, week_texts, without_weeks
-from projections.rooms.domain.requested_dates import seats_during
+from projections.rooms.domain.meeting_times import Hours, hour_texts, is_weekly, spans_of, week_texts, without_weeks
+from projections.rooms.domain.requested_dates import seats_during, weekly_summary
 from projections.rooms.domain.requirements import Requirements, dated_span_text
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CONFIRMED, DENIED
@@ -42,7 +42,7 @@ def build_remedy_offers(
     for remedy in remedies:
         text = remedy_in_words(remedy, translate)
         if remedy.kind == RemedyKind.MOVE_OTHER:
-            when = hours_in_words(booking.requirements.hours, translate)
+            when = hours_in_words(stored_weekly_hours(booking), translate)
             fields = {"accion": "mover", "aula": remedy.rooms[0], "destino": remedy.to, "cuando": when}
             fields |= {"para": str(booking.number), "motivo": translate("correct.to_make_room", name=booking.name)}
             url = url_with_query("/aulas/corregir", {"periodo": booking.term.name} | fields)
@@ -60,6 +60,14 @@ def build_remedy_offers(
         else:
             action = translate("shortfall.book", count=len(remedy.rooms), room=remedy.rooms[0])
             yield Offer(text, action, key=remedy_form_key(remedy) if may_book else "")
+
+
+def stored_weekly_hours(booking: Booking) -> Hours:
+    """Return the weekly hours that select a booking in its room. On an exchanged day, its own `hours` would not."""
+    calendar = booking.calendar
+    if calendar is None or not calendar.exchanges or is_weekly(booking.hours) or not booking.requirements.schedule:
+        return booking.requirements.hours
+    return weekly_summary(spans_of(booking.hours), calendar.without_breaks())[0]
 
 
 def placement_context(history: RequestHistory, booking: Booking, person: SignedInUser | None) -> dict[str, Any]:

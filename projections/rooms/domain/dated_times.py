@@ -17,6 +17,7 @@ from projections.rooms.domain.meeting_times import (
 )
 from projections.rooms.domain.periods import WHOLE_DAYS, Period, Times
 from projections.rooms.domain.placements import meeting_periods
+from projections.rooms.domain.real_week import real_weekday
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar, times_within_term
 
 
@@ -70,7 +71,7 @@ class RoomPlacement(NamedTuple):
 
 def whole_day_span(day: date, calendar: TermCalendar | None) -> Span:
     """Return the stored times of a date of the term. Without a calendar, those of its weekday in every week."""
-    midnight = (day.weekday() if calendar is None else calendar.stored_weekday(day)) * SLOTS_A_DAY
+    midnight = (real_weekday(day) if calendar is None else calendar.stored_weekday(day)) * SLOTS_A_DAY
     weeks = ALL_WEEKS if calendar is None else week_mask([calendar.stored_week(day)])
     return midnight, midnight + SLOTS_A_DAY, weeks
 

@@ -35,6 +35,7 @@ from ops.web.views.booking_advice import (
     build_remedy_offers,
     placement_context,
     prefilled_form_url,
+    stored_weekly_hours,
 )
 from ops.web.views.booking_page import booking_page_context
 from ops.web.views.links import MEETING_PATH, request_url, undo_url
@@ -109,7 +110,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
             request,
             "rooms/request.html",
             **context,
-            when=hours_in_words(restrict_to_weeks(requirements.hours, requirements.weeks), translate),
+            when=hours_in_words(restrict_to_weeks(stored_weekly_hours(booking), requirements.weeks), translate),
             **_room_context(history, booking, schedule, translate),
             **await explanation_context(request, booking, upcoming_schedule),
             **placement_context(history, booking, person),
