@@ -96,7 +96,7 @@ def timetable_row(
     requirements = requirements_of(history, meeting, seq)
     also = "; ".join(requirements.also)
     details = dict(requirements.details)
-    if dated_times and meeting.day is not None and meeting.weeks.bit_count() == 1:
+    if dated_times and meeting.day is not None:
         start, _, weeks = displayed_span(dated_times.stored.spans[0], dated_times.calendar)
         meeting = meeting._replace(day=start // SLOTS_A_DAY, weeks=weeks)
     return {**meeting_export_row(meeting), **non_empty_fields(also=also, dates=dates, details=details)}

@@ -147,8 +147,7 @@ def weekly_hours(dated_times: DatedTimes) -> Hours:
 
 def displayed_weekly_hours(dated_times: DatedTimes) -> Hours:
     """Like `weekly_hours`, but a single meeting on an exchanged day has that day's own weekday."""
-    times = dated_times.times or dated_times.stored
-    spans = (span for span in spans_of(dated_times.hours) if spans_overlapping([span], times))
+    spans = spans_overlapping(spans_of(dated_times.hours), dated_times.times or dated_times.stored)
     return sorted_hours(displayed_span(span, dated_times.calendar)[:2] for span in spans)
 
 

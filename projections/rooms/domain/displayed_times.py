@@ -1,32 +1,25 @@
-"""Restate stored times for readers, so that a meeting on an exchanged day has that day's own weekday and week.
+"""Restate stored times for readers: in real weeks, and with an exchanged day's own weekday.
 
 A meeting that repeats keeps its weekday. The results are only for display: they must not select stored times.
 """
 
-from projections.rooms.domain.meeting_times import (
-    SLOTS_A_DAY,
-    Hours,
-    Span,
-    hours_from_spans,
-    is_weekly,
-    spans_of,
-    week_mask,
-)
-from projections.rooms.domain.real_week import real_weekday
-from projections.rooms.domain.requested_dates import merged_spans
+from functools import reduce
+from operator import or_
+
+from projections.rooms.domain.meeting_times import ALL_WEEKS, Hours, Span, hours_from_spans, is_weekly, spans_of
+from projections.rooms.domain.requested_dates import merged_spans, weekly_summary
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 
 
 def displayed_span(span: Span, calendar: TermCalendar | None) -> Span:
     start, end, weeks = span
-    if calendar is None or not calendar.exchanges or weeks.bit_count() != 1:
+    if calendar is None or not calendar.exchanges or weeks in (0, ALL_WEEKS):
         return span
-    weekday = start // SLOTS_A_DAY
-    day = calendar.date_of(weeks.bit_length(), weekday)
-    if not calendar.is_exchanged(day):
-        return span
-    offset = (real_weekday(day) - weekday) * SLOTS_A_DAY
-    return start + offset, end + offset, week_mask([calendar.week_of(day)])
+    real_spans = calendar.exchange_spans([span])
+    if len(real_spans) == 1:
+        return real_spans[0]
+    return start, end, reduce(or_, (real_weeks for _, _, real_weeks in real_spans))
 
 
 def displayed_times(times: Hours, calendar: TermCalendar | None) -> Hours:
@@ -36,3 +29,14 @@ def displayed_times(times: Hours, calendar: TermCalendar | None) -> Hours:
     spans = spans_of(times)
     displayed = tuple(displayed_span(span, calendar) for span in spans)
     return times if displayed == spans else hours_from_spans(merged_spans(displayed), is_weekly(times))
+
+
+def exported_hours(requirements: Requirements, calendar: TermCalendar | None) -> Hours:
+    """Return the weekly hours for an export, which another term may import.
+
+    The `hours` of a Monday class that is listed by date include Tuesday if one of its dates is an exchanged Tuesday.
+    """
+    if calendar is None or not calendar.exchanges or not requirements.dates or is_weekly(requirements.times):
+        return requirements.hours
+    hours, _ = weekly_summary(spans_of(displayed_times(requirements.times, calendar)), calendar.without_breaks())
+    return hours

@@ -9,6 +9,7 @@ from typing import Any, Final, NamedTuple
 
 from projections.rooms.domain.catalog import CLASSROOM, LAB
 from projections.rooms.domain.dated_times import RoomPlacement
+from projections.rooms.domain.displayed_times import exported_hours
 from projections.rooms.domain.meeting_times import hour_texts, week_texts
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
@@ -319,7 +320,7 @@ class AllocationHistory:
             person=booking.author,
         )
         if requirements:
-            allocation.hours = hour_texts(requirements.hours) or ()
+            allocation.hours = hour_texts(exported_hours(requirements, booking.calendar)) or ()
             allocation.weeks = week_texts(requirements.weeks) if requirements.weeks else ()
             allocation.group, allocation.also = requirements.group or None, requirements.also
         if revision_seqs := booking.revision_seqs:

@@ -241,6 +241,14 @@ def test_an_export_is_imported_unchanged(term):
         assert "0 new, 0 changed, 2 unchanged" in term.run("import", "export.csv", "--yes")
 
 
+def test_exports_have_real_weeks_and_the_usual_weekday_of_a_class(term):
+    term.send(*(f"Dated,1,{each:%a} 12-13,{each},{each}," for each in term.mondays), "Late,1,Mo 14-15,,,10-19")
+    allocations = run_command("allocations", "-o", "json").rows
+    assert [row["hours"] for row in allocations] == [["MO 12:00-13:00"], ["MO 14:00-15:00"]]
+    *_, late = csv.DictReader(run_command("room", "week", "-o", "csv").stdout.splitlines())
+    assert (late["day"], late["weeks"]) == ("MO", "10-19")
+
+
 def test_the_grids_and_the_door_sign_show_mondays_classes(term, tmp_path):
     term.request("Art", "Mo 8-9")
     site = Site(term.campus.driver, tmp_path)
@@ -249,6 +257,9 @@ def test_the_grids_and_the_door_sign_show_mondays_classes(term, tmp_path):
         assert ("Art" in site.text(f"/aulas?periodo={TERM}&fecha={day}")) == bool(count)
     week = site.text(f"/aulas/semana?periodo={TERM}&aula=Small&fecha={term.day}")
     assert "Art" in week.partition(f"{term.day:%A %-d}")[2]
+    site.headers["accept-language"] = "es"
+    form = site.text(f"/pedir/aula?periodo={TERM}&fecha={term.day}&desde=06:00&hasta=07:00&id=talk")
+    assert "sigue el horario de un lunes." in form
 
 
 def test_the_chat_lists_each_meeting_of_the_next_seven_days(term):
