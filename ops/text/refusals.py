@@ -4,7 +4,7 @@ A reason is translated from the code and values of its `DetailedReason`. Pages s
 """
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
@@ -100,10 +100,14 @@ def _translate_reason_code(code: str, values: ReasonValues, translate: Translati
             key = "details.other_term" if program else "details.other_term_closed"
             return translate(key, room=room, program=program, term=term, date=day)
         case ReasonCode.DATES_DROPPED, {"sections": [_, *_] as names, "dates": [*days]}:
-            bookings = [f"{name} ({day})" for name, day in zip(names, days, strict=False)]
-            return translate(
-                "details.dates_dropped", bookings=", ".join([*bookings, "…"] if values.get("more") else bookings)
-            )
+            return translate("details.dates_dropped", bookings=_list_bookings(names, days, values))
+        case ReasonCode.EXCHANGE_BLOCKED, {"sections": [_, *_] as names, "dates": [*days], "cause": cause}:
+            if cause in translate.table("exchange_blocked"):
+                return translate(f"exchange_blocked.{cause}", bookings=_list_bookings(names, days, values))
+        case ReasonCode.EXCHANGE_CLOSURE, {"room": room, "date": day}:
+            return translate("details.exchange_closure", room=room, date=day)
+        case ReasonCode.EXCHANGE_PAST, {"date": day}:
+            return translate("details.exchange_past", date=day)
         case ReasonCode.ROOM_MUST_STAY, {"room": room, "program": program}:
             return translate("details.must_stay", room=room, program=program)
         case ReasonCode.UNKNOWN_LABEL, {"label": label, "labels": [*labels]}:
@@ -121,3 +125,8 @@ def _translate_reason_code(code: str, values: ReasonValues, translate: Translati
                 "details.dates_conflict", count=len(names), room=room, date=day, time=time, sections=sections
             )
     return ""
+
+
+def _list_bookings(names: Sequence[object], days: Sequence[object], values: ReasonValues) -> str:
+    bookings = [f"{name} ({day})" for name, day in zip(names, days, strict=False)]
+    return ", ".join([*bookings, "…"] if values.get("more") else bookings)

@@ -44,7 +44,10 @@ def exchange_refusal_reason(state: WriteModel, term: Term, calendar: TermCalenda
     # Today counts, because its earlier meetings have ended, and a class that was released today has kept them.
     if bookings and days[0].old <= today:
         day = str(days[0].old)
-        text = f"the classes of {day} cannot be exchanged, because that day has begun; book make-up classes instead"
+        text = (
+            f"an exchange of {day} cannot be added or undone, because that day has begun; "
+            "to make up for a snow day, add a plain break, and book a make-up day with an exam grid"
+        )
         return DetailedReason.of(text, ReasonCode.EXCHANGE_PAST, {"date": day})
     return _closure_reason(term, old, calendar) or _booking_reason(state, bookings, old, calendar)
 

@@ -18,6 +18,7 @@ from projections.rooms.decisions.results import bad_name_result, invalid_result
 from projections.rooms.decisions.room_users import Collision, collisions, collisions_in_rooms
 from projections.rooms.decisions.scratch_occupancy import section_name
 from projections.rooms.decisions.term_admission import find_similar_known_term, similar_term_reason
+from projections.rooms.directory.commands import NOT_ACTIVATED
 from projections.rooms.directory.format_levels import SEVENTH_LEVEL
 from projections.rooms.domain.break_names import check_break_name
 from projections.rooms.domain.meeting_times import format_time_of_day, is_weekly, weeks_in
@@ -54,7 +55,7 @@ def set_term_dates(state: WriteModel, settings: DecisionSettings, command: SetTe
     except InvalidDates as error:
         return ReadResult(invalid_result(transaction_id, commands.BAD_FIELD, truncate_reason(str(error))))
     if calendar.exchanges and state.directory.format_level < SEVENTH_LEVEL:
-        return ReadResult(invalid_result(transaction_id, commands.BAD_FIELD, _LEVEL_REASON))
+        return ReadResult(invalid_result(transaction_id, NOT_ACTIVATED, _LEVEL_REASON))
     reply = TermChangeResult(transaction_id, name)
     new_events = list[Event]()
     if term is None:

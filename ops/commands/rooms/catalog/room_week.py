@@ -135,11 +135,9 @@ def week(
         filters_by_term = _resolve_filters_by_term(history, _terms_of_day(history, cluster, term, day), filters)
         print_note_if_renamed(history, room, next(iter(filters_by_term)))
         rows = _day_meeting_rows(history, filters_by_term, day, output)
-        notes = [
-            *_day_notes(history, filters_by_term, day),
-            *_day_closure_notes(history, filters_by_term, filters, day),
-        ]
-        _print_week(rows, notes, output, ("date", "term", *COLUMNS))
+        day_notes = _day_notes(history, filters_by_term, day)
+        day_notes += _day_closure_notes(history, filters_by_term, filters, day)
+        _print_week(rows, day_notes, output, ("date", "term", *COLUMNS))
         return
     term_name = default_term(cluster, history) if term is None else term
     first_day = None if whole_term else viewed_day(history, at)

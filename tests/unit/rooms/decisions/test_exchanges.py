@@ -262,4 +262,5 @@ def test_preview_names_the_real_dates_and_uses_the_given_day():
 def test_exchange_needs_format_level_7():
     campus = FallCampus(40)
     campus.format_level = SIXTH_LEVEL
-    assert "upgrade finish" in campus.do(exchange_command(TUESDAY)).reason
+    refusal = campus.do(exchange_command(TUESDAY))
+    assert refusal.code == "NOT_ACTIVATED" and "upgrade finish" in refusal.reason

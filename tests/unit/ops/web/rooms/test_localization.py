@@ -26,8 +26,10 @@ from projections.rooms.commands import (
     SetTermDates,
 )
 from projections.rooms.domain.catalog import Catalog, Room
+from projections.rooms.domain.exchange_obstacles import ObstacleCause
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.term_calendar import _CALENDAR_PROBLEMS
 from projections.rooms.machine import RoomsMachine
 from tests.unit.nodes.rooms.faculty.simulated_faculty import Faculty, only
 from tests.unit.rooms.decisions import restarting_primary
@@ -206,6 +208,17 @@ def refused_reinstatements():
 def test_refused_reinstatements_are_translated():
     closed, removed = (translate_refusal(res.reason, SPANISH) for res in refused_reinstatements())
     assert closed.startswith("A2 está cerrada") and removed.startswith("A2 se quitó")
+
+
+def test_refused_exchanges_are_translated():
+    for res in refused_exchanges():
+        text = translate_refusal(res.reason, SPANISH)
+        assert all(res.reason.values.get(name, "") in text for name in ("date", "room", "section")), text
+    assert SPANISH.table("exchange_blocked").keys() == set(ObstacleCause)
+
+
+def test_every_calendar_problem_is_translated():
+    assert SPANISH.table("term_dates.invalid").keys() >= _CALENDAR_PROBLEMS.keys()
 
 
 def test_every_reason_code_is_documented_with_its_values():
