@@ -38,6 +38,7 @@ from ops.lists.tables.table_detection import DetectedTable
 from ops.lists.times.row_weeks import RowWeeksParser
 from ops.words import words_in
 from projections.rooms.domain.booking_kinds import is_short_event
+from projections.rooms.domain.enrolled_counts import enrolled_counts
 from projections.rooms.domain.origin import MEANS_LAB, MEANS_TEXT, MEANS_WEEKS, short_digest
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.planning.import_ids import TransactionIds
@@ -129,7 +130,10 @@ class RequestBuilder:
         fit = None if requirements == ANY else requirements
         content = parsed_row.faculty_id, parsed_row.program, parsed_row.classrooms, parsed_row.labs
         has_crn = bool(self._table.cell(rows[0], CRN))
-        request = ImportedRequest(rows[0].line, transaction_id, *content, fit, row_id, stated, has_crn=has_crn)
+        enrolled = enrolled_counts(self.enrollments.actual_count(rows))
+        request = ImportedRequest(
+            rows[0].line, transaction_id, *content, fit, row_id, stated, has_crn=has_crn, enrolled=enrolled
+        )
         return self._with_meanings(request, rows) if any(any(row.meaning) for row in rows) else request
 
     def _awaits_division(self, parsed_row: ParsedRequestRow) -> bool:

@@ -9,7 +9,7 @@ from ops.text.dates import date_in_words
 from ops.text.instructors import handover_in_words
 from ops.text.meeting_times import join_with_and
 from ops.text.placements import append_date_limits
-from ops.text.questions import question_change_in_words
+from ops.text.questions import list_note_change_in_words
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.series_exceptions import exceptions_in_words
 from ops.text.translations import Translations
@@ -29,8 +29,8 @@ def effects_in_words(effect: BookingEffect, translate: Translations) -> Iterator
         yield append_date_limits(translate("effects.no_room"), effect.unplaced, translate)
         lost_rooms = [move for move in lost_rooms if move.when.times - effect.unplaced.times]
     elif not (effect.moved or effect.added or effect.removed):
-        question_change = question_change_in_words(effect.old_requirements, effect.requirements, translate)
-        yield question_change or translate("effects.stays")
+        list_note_change = list_note_change_in_words(effect.old_requirements, effect.requirements, translate)
+        yield list_note_change or translate("effects.stays")
     yield from (
         append_date_limits(translate("effects.leaves", room=move.room), move.when, translate) for move in lost_rooms
     )

@@ -1,14 +1,20 @@
-"""Describe a change of the question that an import left with a booking."""
+"""Describe a change of the notes that an import left with a booking: its question, or its enrolled students."""
 
 from ops.text.translations import Translations
-from projections.rooms.domain.origin import Origin
+from projections.rooms.domain.enrolled_counts import total_enrolled
+from projections.rooms.domain.origin import Origin, stored_counts
 from projections.rooms.domain.questions import USE_LIST, Question
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.history.booking import differ_only_in_question
+from projections.rooms.history.booking import differ_only_in_counts, differ_only_in_question
 
 
-def question_change_in_words(old: Requirements, new: Requirements, translate: Translations) -> str:
-    """Return a phrase if only the question about a booking's row differs, or else ""."""
+def list_note_change_in_words(old: Requirements, new: Requirements, translate: Translations) -> str:
+    """Return a phrase if only the question about a booking's row or its enrolled students differ, or else ""."""
+    if differ_only_in_counts(old, new):
+        count = total_enrolled(stored_counts(new.origin))
+        return (
+            translate("placements.enrolled_unknown") if count is None else translate("placements.enrolled", count=count)
+        )
     if not differ_only_in_question(old, new):
         return ""
     old_question = Question.of(Origin.from_stored(old.origin))

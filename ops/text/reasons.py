@@ -15,6 +15,7 @@ ROW_MISSING: Final = "its row is no longer in the list"
 MOVED_FOR_LIST: Final = "to make room for the sections of a list"
 IMPORT_UNDONE: Final = "the import was undone"
 ROW_NOT_APPLIED: Final = "an import updated the question about its row"
+ENROLLED_UPDATED: Final = "an import updated the number of enrolled students"
 KEPT_MINE: Final = "the booking's values were chosen over the list's"
 USED_LIST: Final = "the list's values were chosen"
 FREE_ROOM_BOOKED: Final = "a room became free"
@@ -28,6 +29,7 @@ _OWN_REASONS: Final = {
     HOURS_CHANGED: "story.hours_changed",
     ROW_MISSING: "story.row_missing",
     ROW_NOT_APPLIED: "story.row_not_applied",
+    ENROLLED_UPDATED: "story.enrolled_updated",
     KEPT_MINE: "story.kept_mine",
     USED_LIST: "story.used_list",
     MOVED_FOR_LIST: "story.moved_for_list",

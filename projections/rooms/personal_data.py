@@ -81,7 +81,7 @@ _ORIGIN_FACTS: Final = (
 )  # fmt: skip
 _ORIGIN_DIGESTS: Final = ("#", "accounts", "meanings", "question_digests")
 # These name no person. But release 0.10.0 takes every unknown key for free text, and its event digests must stay equal.
-_ORIGIN_TEXTS: Final = ("answer", "awaits_rooms", "further_ids", "question", "unfinished")
+_ORIGIN_TEXTS: Final = ("answer", "awaits_rooms", "enrolled", "further_ids", "question", "unfinished")
 _ORIGIN: Final = ByKey(
     {
         **dict.fromkeys(_ORIGIN_FACTS, NOT_PERSONAL),

@@ -6,7 +6,7 @@ from datetime import datetime
 from functools import cached_property
 from typing import NamedTuple
 
-from projections.rooms.queries.undo import changes_only_questions
+from projections.rooms.queries.undo import changes_only_list_notes
 from tests.laws.campus import TERM, Campus
 from tests.laws.course_list import CourseList, times_in_breaks, times_of_row
 from tests.laws.edits import Edits, read_facts
@@ -212,7 +212,7 @@ class Change:
         self.events, seqs_by_type = [], {}
         for seq, entry in enumerate(entries, self.first_seq):
             # No undo counts an import's questions, or the correction that is part of a new booking.
-            if not (changes_only_questions(campus.history, seq) or campus.history.is_completion(seq)):
+            if not (changes_only_list_notes(campus.history, seq) or campus.history.is_completion(seq)):
                 self.events.append(entry.type)
                 seqs_by_type[entry.type] = seq
         # An import's releases are left to its own undo. A correction may complete a reinstatement.

@@ -87,8 +87,7 @@ def check_queries(dated_history):
             (*lifecycle.classrooms, *lifecycle.labs, *lifecycle.mobile)
         )
     for room, usage in UtilizationQuery(history, TERM).by_room().items():
-        if history.terms[TERM].calendar_at(history.seq) is None:  # an exam in a break adds to the weekly meetings
-            assert 0 <= usage.used <= usage.open + 1
+        assert 0 <= usage.used <= usage.open
         assert all(
             period.has_room(room.id) or period.has_room("A1+A2") for period in allocations.room_history(TERM, room.id)
         )

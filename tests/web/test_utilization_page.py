@@ -2,6 +2,8 @@
 
 import pytest
 
+from tests.web.client import Upload
+
 ROOMS = "Room,Seats\nA1,20\nA2,21\nB1,40\nB2,250\nA1+A2,41\n"
 
 
@@ -36,7 +38,7 @@ def test_page_download_and_command_group_by_size(site, browse):
     expected = [
         ["1–20", "1", "10", "1.5", "15", "100"],
         ["21–40", "2", "20", "1.5", "7.5", "100"],
-        ["201+", "1", "10", "0.5", "5", "50"],
+        ["201+", "1", "10", "0.3", "3.3", "50"],  # the fair on the holiday does not count
     ]
     page = browse("/reparto?periodo=T&cuando=Mon 8-18", language="en")
     page.click("By room size")
@@ -44,6 +46,23 @@ def test_page_download_and_command_group_by_size(site, browse):
     assert page.texts("#use th")[-1] == "% of seats requested"
     download = page.click(page.find("#use").link("Download CSV")).text.splitlines()
     printed = site.run("room", "use", "--term", "T", "--by", "size", "--when", "Mon 8-18", "-o", "csv").splitlines()
-    assert download[1:] == printed[1:] == [",".join([*row, "0"]) for row in expected]
+    assert download[1:] == printed[1:] == [",".join([*row, "0", "", "0"]) for row in expected]
     assert ",% of hours,% of seats," in download[0]
-    assert printed[0] == "size,rooms,hours,hours_used,hours_percent,seats_percent,hours_unknown"
+    assert (
+        printed[0] == "size,rooms,hours,hours_used,hours_percent,"
+        "seats_percent,hours_unknown,enrolled_percent,enrolled_known_percent"
+    )
+
+
+def test_uploaded_list_that_changes_only_the_enrolled_students_can_be_confirmed(site, browse, tmp_path):
+    (file := tmp_path / "rooms.csv").write_text("Room,Seats\nC1,40\n")
+    site.run("term", "open", "U", "--rooms", file, "--yes")
+    for count, button in ((5, "Book one section"), (10, "Confirm the list")):
+        page = browse("/pedir/lista", language="en")
+        page.select("#periodo", "U")
+        rows = f"Faculty,Course,Hours,Max Enrollment,Current Enrollment\n1,Art,Mo 8-10,20,{count}\n"
+        page.upload("#archivo", Upload("list.csv", rows.encode()))
+        page.submit()
+        page.click(button)
+    [art] = site.rows("room", "use", "--term", "U", "--by", "faculty")
+    assert (art["seats_percent"], art["enrolled_percent"]) == (50, 25)

@@ -20,7 +20,7 @@ from ops.text.output_formats import (
     write_csv,
 )
 lazy from nodes.rooms.wire.messages import Receipt
-lazy from ops.text.workbook import build_workbook
+lazy from ops.text.workbook import NamedSheet, build_workbook
 
 EMPTY_CELL = "-"
 
@@ -62,7 +62,7 @@ def print_rows(
     elif output == CSV:
         write_csv(sys.stdout, columns, ([row.get(column) for column in columns] for row in rows))
     elif output == XLSX:
-        _print_workbook(columns, rows)
+        print_workbook(rows, columns)
     elif headings:
         renamed_rows = ({headings.get(name, name): value for name, value in row.items()} for row in rows)
         print_table(renamed_rows, [headings.get(name, name) for name in columns])
@@ -70,13 +70,13 @@ def print_rows(
         print_table(rows, columns)
 
 
-def _print_workbook(columns: Sequence[str], rows: Iterable[Mapping[str, Any]]) -> None:
+def print_workbook(
+    rows: Iterable[Mapping[str, Any]], columns: Sequence[str], further_sheets: Iterable[NamedSheet] = ()
+) -> None:
     if sys.stdout.isatty():
         raise click.UsageError("cannot write a spreadsheet to a terminal; redirect it to a file: > rooms.xlsx")
-    click.echo(
-        build_workbook(columns, ([_spreadsheet_cell_value(row.get(column)) for column in columns] for row in rows)),
-        nl=False,
-    )
+    cells = ([_spreadsheet_cell_value(row.get(column)) for column in columns] for row in rows)
+    click.echo(build_workbook(columns, cells, further_sheets), nl=False)
 
 
 def print_table(rows: Iterable[Mapping[str, Any]], columns: Sequence[str], title: str | None = None) -> None:

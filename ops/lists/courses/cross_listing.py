@@ -27,6 +27,7 @@ from ops.lists.tables.columns import BUILDING, ROOM, cache_by_cells, cell_at, ce
 from ops.lists.tables.table_detection import DetectedTable
 from ops.words import words_in
 from projections.rooms.domain.catalog import SEATS_MAX, Catalog
+from projections.rooms.domain.enrolled_counts import EnrolledCounts, enrolled_counts, total_enrolled
 from projections.rooms.domain.instructors import combined_times, with_instructors
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.requirements import FURTHER_NAMES_MAX, Requirements, section_name
@@ -336,7 +337,16 @@ def build_combined_request(
         former_keys=tuple(key for member in members for key in member.former_keys),
         members=tuple(names.values()),
         member_ids=tuple(ids_by_name[name] for name in names),
+        enrolled=_counts_of_members(members),
     )
+
+
+def _counts_of_members(members: Sequence[ImportedRequest]) -> EnrolledCounts:
+    """Return one count for each name. Like their seats, the counts of rows with the same name add up."""
+    counts = defaultdict[str, EnrolledCounts](tuple)
+    for member in members:
+        counts[member.names[0]] += member.enrolled or (None,)
+    return enrolled_counts(*map(total_enrolled, counts.values()))
 
 
 def is_clash(

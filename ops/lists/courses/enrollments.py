@@ -23,6 +23,8 @@ _SIZE_WORDS: Final = (
 )
 _NOT_A_LIMIT: Final = ENROLLMENT_WORDS | word_set("actual act")
 _CLASS_SIZE_WORDS: Final = ENROLLMENT_WORDS | word_set("headcount candidates")
+_ACTUAL_WORDS: Final = word_set("actual act current enrolled registered inscritos matriculados inscrits iscritti")
+_FORECAST_WORDS: Final = word_set("expected projected estimated previous prior demand demanda previstos esperados")
 _OTHER_COUNTS: Final = word_set("id room wait waitlist xl xlst cross combined")
 """Title words of numbers that may well exceed a section's own enrollment."""
 
@@ -44,6 +46,7 @@ class Enrollments:
             index for index, title in enumerate(words) if title & _NOT_A_LIMIT and not _is_enrollment_limit_title(title)
         ]
         self._count_columns = [index for index in counts if index in self._used_columns]
+        self._actual_columns = self._find_actual_columns(words)
         unused = table.unused_column_indexes() if self._used_columns else ()
         self._unused_count_columns = [
             index for index in unused if words[index] & _CLASS_SIZE_WORDS and words[index].isdisjoint(_OTHER_COUNTS)
@@ -70,6 +73,18 @@ class Enrollments:
     def enrolled_count(self, rows: Sequence[Row]) -> int:
         """Return the number of students who are really enrolled, or 0 if the rows give only a limit."""
         return max((_largest_in_column(rows, index) for index in self._count_columns), default=0)
+
+    def actual_count(self, rows: Sequence[Row]) -> int | None:
+        """Return the number of enrolled students to report, or None if the rows state none. 0 is an empty class."""
+        counts = [_parse_seat_count(cell_at(row, index)) for index in self._actual_columns for row in rows]
+        return max((count for count in counts if count is not None), default=None)
+
+    def _find_actual_columns(self, words: Sequence[set[str]]) -> list[int]:
+        counts = [index for index in self._count_columns if words[index].isdisjoint(_FORECAST_WORDS)]
+        if explicit := [index for index in counts if words[index] & _ACTUAL_WORDS]:
+            return explicit
+        # Without a limit beside it, a column such as `Students` only says how many seats to book.
+        return counts if len(counts) < len(self._used_columns) else []
 
     def is_stated(self, rows: Sequence[Row]) -> bool:
         return any(_parse_seat_count(cell_at(row, index)) is not None for row in rows for index in self._used_columns)

@@ -3,11 +3,11 @@
 from itertools import takewhile
 from typing import Final
 
-from ops.text.reasons import ROW_NOT_APPLIED
+from ops.text.reasons import ENROLLED_UPDATED, ROW_NOT_APPLIED
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.events import Corrected, Reserved
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.import_questions import is_question_event
+from projections.rooms.queries.import_questions import is_list_note_event
 from projections.rooms.queries.release_undo import RELEASE_EVENTS
 from projections.rooms.queries.undo import UndoRefused, follows_reinstatement, is_made_by, last_correction
 
@@ -70,7 +70,7 @@ def _is_own_change(history: RequestHistory, seq: int, actor: str, person: Attrib
     if not (person.name and is_for_faculty) and (summary or steps[0]).actor != actor:
         return False
     # Unlike a person's answer, an import's question is not a user's change.
-    return not (is_question_event(history, seq) and steps[0].reason == ROW_NOT_APPLIED)
+    return not (is_list_note_event(history, seq) and steps[0].reason in (ROW_NOT_APPLIED, ENROLLED_UPDATED))
 
 
 def _continues_reinstatement(history: RequestHistory, seq: int) -> bool:

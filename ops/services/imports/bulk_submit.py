@@ -36,7 +36,7 @@ from ops.services.imports.continuation import export_digest, import_digest
 from ops.services.imports.errors import FacultyUnreachable, ImportInterrupted, ImportRefused
 from ops.services.imports.preview_mismatches import PreviewMismatch
 from ops.services.server_requests import is_unanswered, refusal_error
-from ops.text.reasons import IMPORT_UNDONE, MOVED_FOR_LIST, ROW_CHANGED, ROW_MISSING, ROW_NOT_APPLIED
+from ops.text.reasons import ENROLLED_UPDATED, IMPORT_UNDONE, MOVED_FOR_LIST, ROW_CHANGED, ROW_MISSING, ROW_NOT_APPLIED
 from ops.text.room_ranges import abbreviate_room_ids
 from projections.rooms.commands import ACCEPTED, OVERTAKEN, RELEASED, UNAVAILABLE, CorrectPlacements, Result
 from projections.rooms.directory.commands import INVALID_GRANT, SUPERSEDED
@@ -296,24 +296,24 @@ class BulkSubmission:
                 self._apply_moves(stops_on_signals)
         self.is_halted = (self._should_halt or is_stalled) and bool(self.unresolved_requests or self._moves)
 
-    def record_questions(self) -> None:
-        """Log the preview's questions, once all else is sent. Raise like `send`."""
-        own_seq = max(self.last_seq, self.preview.seq)
-        for correction in self.preview.questions:
-            correction = correction._replace(read_seq=correction.read_seq or own_seq)
-            if not self._record_question(correction) and len(correction.amendments) > 1:
-                # Someone has changed one of the bookings. The next import asks about that one.
-                for amendment in correction.amendments:
-                    self._record_question(correction._replace(amendments=(amendment,)))
+    def record_list_notes(self) -> None:
+        """Log the preview's questions and numbers of enrolled students, once all else is sent. Raise like `send`."""
+        self._record_notes(self.preview.questions, ROW_NOT_APPLIED)
+        self._record_notes(self.preview.enrolled_updates, ENROLLED_UPDATED)
 
-    def _record_question(self, correction: CorrectPlacements) -> bool:
+    def _record_notes(self, corrections: Sequence[CorrectPlacements], reason: str) -> None:
+        own_seq = max(self.last_seq, self.preview.seq)
+        for correction in corrections:
+            correction = correction._replace(read_seq=correction.read_seq or own_seq, reason=reason)
+            if not self._record_note(correction) and len(correction.amendments) > 1:
+                # Someone has changed one of the bookings. The next import updates that one.
+                for amendment in correction.amendments:
+                    self._record_note(correction._replace(amendments=(amendment,)))
+
+    def _record_note(self, correction: CorrectPlacements) -> bool:
         principal = self._principal_for_faculty(correction.amendments[0].faculty_id)
         command = correction._replace(
-            transaction_id=str(uuid4()),
-            term=self._term,
-            actor=str(principal),
-            reason=ROW_NOT_APPLIED,
-            since=self._first_day,
+            transaction_id=str(uuid4()), term=self._term, actor=str(principal), since=self._first_day
         )
         return not isinstance(self._ask_primary(correction_request(command), principal, is_change=False), Res)
 

@@ -31,7 +31,7 @@ def import_digest(requests: Iterable[ImportedRequest], options: ImportOptions) -
     for request in requests:
         row = request._asdict() | {"stated": sorted({*(request.stated or ())} - {CALENDAR_DATES})}
         del row["former_keys"], row["is_spread"]  # they depend on the log, which the first attempt has changed
-        del row["has_crn"], row["member_ids"], row["former_times"]
+        del row["has_crn"], row["member_ids"], row["former_times"], row["enrolled"]
         if request.fit is not None:
             row["fit"] = _DigestedRequirements(request.fit)
         digest.update(ascii(row).encode())

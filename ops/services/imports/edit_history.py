@@ -24,7 +24,7 @@ def is_by_import(step: BookingStep) -> bool:
 def is_edit(step: BookingStep) -> bool:
     """Return whether a person changed the booking itself, and not only its question or a room that it uses."""
     is_closure = any(change.seq == step.seq for change in step.after.term.closure_changes)
-    return not (is_by_import(step) or is_closure or step.changes_only_question)
+    return not (is_by_import(step) or is_closure or step.changes_only_list_notes)
 
 
 def is_edited_replacement(booking: Booking) -> bool:

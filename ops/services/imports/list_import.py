@@ -270,7 +270,7 @@ class ListImport:
             unresolved_count = len(submission.unresolved_requests)
             self.send_round(submission)
             if submission.is_complete:
-                submission.record_questions()
+                submission.record_list_notes()
                 find_records = partial(self.left_out_records, preview=submission.preview)
                 submission.record_left_out_rows(self.log.query(find_records))
                 return

@@ -63,7 +63,11 @@ class Section(Input):
     hours: Annotated[_Cell | None, Meta(description="The weekly meetings, such as `Mo We 8-10`.")] = None
     id: Annotated[_Integer | _Cell | None, Meta(description="The caller's key for the row, returned unchanged.")] = None
     group: Annotated[_Integer | _Cell | None, Meta(description="The section.")] = None
-    seats: Annotated[float | _Cell | None, Meta(description="The enrollment.")] = None
+    seats: Annotated[float | _Cell | None, Meta(description="The enrollment, or its limit.")] = None
+    enrolled: Annotated[
+        float | _Cell | None,
+        Meta(description="The students actually enrolled, for `/utilization`. If it exceeds `seats`, it replaces it."),
+    ] = None
     weeks: Annotated[_Cell | None, Meta(description="Weeks of the term, such as `1-7, 9`.")] | UnsetType = UNSET
     first: Annotated[date | None, Meta(description="The first day.")] = msgspec.field(default=None, name="from")
     until: Annotated[date | None, Meta(description="The last day.")] = None
@@ -319,7 +323,15 @@ def _add_row_fields_to_request(
     row_id = next((cell_text(row.id) for row in own_rows.values()), "")
     stated_fields = _intern_field_set(frozenset(stated))
     content = request.faculty_id, request.program, request.classrooms, request.labs, requirements
-    request = ImportedRequest(request.line, request.transaction_id, *content, row_id, stated_fields, request.members)
+    request = ImportedRequest(
+        request.line,
+        request.transaction_id,
+        *content,
+        row_id,
+        stated_fields,
+        request.members,
+        enrolled=request.enrolled,
+    )
     return request._replace(member_ids=_member_ids(request.names, rows.values())) if request.members else request
 
 
@@ -380,6 +392,9 @@ def _parse_rows_as_table(
     omitted = [field for field in _OPTIONAL_FIELDS if _is_omitted(field, rows)]
     fields = [field for field in _FIELDS if field not in omitted]
     titles, columns = [*fields, "cross list"], [*fields, CROSS_LISTING]
+    has_enrolled = not _is_omitted("enrolled", rows)
+    if has_enrolled:
+        titles, columns = [*titles, "enrolled"], [*columns, "seats"]
     has_accounts = any(row.accounts for row in rows)
     if has_accounts:
         titles, columns = [*titles, "accounts"], [*columns, "accounts"]
@@ -397,6 +412,7 @@ def _parse_rows_as_table(
             part = msgspec.structs.replace(row, hours=_INVALID_HOURS)
             days = "", ""
         cells = [cell_text(getattr(part, field)) for field in (*fields, "cross_list")]
+        cells += [cell_text(row.enrolled)] if has_enrolled else []
         cells += ["; ".join(row.accounts or ())] if has_accounts else []
         table.append(Row(index + 1, [*cells, *days] if has_dates else cells))
     source = DecodedFile([Table(table, len(table))])

@@ -15,7 +15,7 @@ from ops.web.api.dispatcher import Dispatcher
 from ops.web.api.endpoints import Endpoint
 from ops.web.api.handler_context import ApiContext
 from ops.web.api.openapi import openapi_document
-from ops.web.api.reading import door_sign, events, meetings, questions, requests, rooms, why_not
+from ops.web.api.reading import door_sign, events, meetings, questions, requests, rooms, utilization, why_not
 from ops.web.api.writing import routes as writing
 from ops.web.live.log_follower import LogFollower
 from ops.web.live_updates import LiveUpdateHub
@@ -34,6 +34,7 @@ ENDPOINTS: Final = (
     *requests.ENDPOINTS,
     *questions.ENDPOINTS,
     *why_not.ENDPOINTS,
+    *utilization.ENDPOINTS,
     *events.ENDPOINTS,
     Endpoint("GET", "/openapi.json", get_openapi, media_types=["application/json"], is_public=True),
     *writing.ENDPOINTS,

@@ -8,17 +8,23 @@ from urllib.parse import quote
 from starlette.responses import Response
 
 from ops.text.output_formats import CSV, XLSX, write_csv
-from ops.text.workbook import build_workbook
+from ops.text.workbook import NamedSheet, build_workbook
 
 EXPORTS: Final = (CSV, XLSX)
 XLSX_MEDIA_TYPE: Final = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"
 
 
-def table_download_response(name: str, path: str, headings: Sequence[str], rows: Iterable[Sequence[Any]]) -> Response:
-    """Return a table as a download, in the format given by the suffix of `path`."""
+def table_download_response(
+    name: str,
+    path: str,
+    headings: Sequence[str],
+    rows: Iterable[Sequence[Any]],
+    further_sheets: Iterable[NamedSheet] = (),
+) -> Response:
+    """Return a table as a download, in the format given by the suffix of `path`. CSV has no `further_sheets`."""
     kind = path.rpartition(".")[2]
     if kind != CSV:
-        return attachment_response(f"{name}.{kind}", build_workbook(headings, rows), XLSX_MEDIA_TYPE)
+        return attachment_response(f"{name}.{kind}", build_workbook(headings, rows, further_sheets), XLSX_MEDIA_TYPE)
     file = StringIO("\ufeff")  # the byte order mark makes spreadsheet applications read the file as UTF-8
     file.seek(0, 2)
     write_csv(file, headings, rows)

@@ -4,6 +4,7 @@ from functools import lru_cache
 from hashlib import blake2b
 from typing import Final, NamedTuple
 
+from projections.rooms.domain.enrolled_counts import EnrolledCounts, format_counts, parse_counts
 from projections.rooms.domain.meeting_times import (
     Hours,
     Weeks,
@@ -26,6 +27,7 @@ _DETAIL: Final = "#"
 """Precedes a detail's name in the stored form."""
 
 _NO_ID: Final = "-"
+_ENROLLED: Final = "enrolled"
 
 MEANS_LAB, MEANS_WEEKS, MEANS_TEXT = "lab", "weeks", "text"
 FIELD_BY_MEANING: Final = {MEANS_LAB: "rooms", MEANS_WEEKS: "dates"}
@@ -59,6 +61,7 @@ class Origin(NamedTuple):
     - `is_unfinished`: the row has returned to its list, and its new booking does not have all the old one's edits yet
     - `awaits_rooms`: it is still to get the rooms that were chosen for its predecessors, which their release frees
     - `further_ids`: the row id of each further cross-listed section, or ""; empty if none was recorded
+    - `enrolled`: the students who are actually enrolled in each section, whereas `seats` may be a limit
     """
 
     times: Requirements
@@ -81,6 +84,7 @@ class Origin(NamedTuple):
     is_unfinished: bool = False
     awaits_rooms: bool = False
     further_ids: tuple[str, ...] = ()
+    enrolled: EnrolledCounts = ()
 
     @property
     def has_kept_rooms(self) -> bool:
@@ -132,6 +136,7 @@ class Origin(NamedTuple):
             "unfinished": "yes" if self.is_unfinished else "",
             "awaits_rooms": "yes" if self.awaits_rooms else "",
             "further_ids": " ".join(row_id or _NO_ID for row_id in self.further_ids),
+            _ENROLLED: format_counts(self.enrolled),
             **dict(self.question),
         }
         details = ((_DETAIL + name, text) for name, text in self.details)
@@ -174,6 +179,7 @@ class Origin(NamedTuple):
                 "unfinished" in texts,
                 "awaits_rooms" in texts,
                 tuple("" if row_id == _NO_ID else row_id for row_id in get("further_ids", "").split()),
+                parse_counts(get(_ENROLLED, "")),
             )
         except KeyError, ValueError:
             return None
@@ -192,6 +198,15 @@ def replaced_seqs(origin: NamedTexts) -> list[int]:
 def question_texts(origin: NamedTexts) -> NamedTexts:
     """Return the part of a stored origin that holds a question and its answer."""
     return tuple(pair for pair in origin if pair[0] in QUESTION_KEYS)
+
+
+def stored_counts(origin: NamedTexts) -> EnrolledCounts:
+    """Return `Origin.enrolled` of a stored origin. Parsing the whole origin is slow."""
+    return parse_counts(dict(origin).get(_ENROLLED, ""))
+
+
+def without_counts(origin: NamedTexts) -> NamedTexts:
+    return tuple(pair for pair in origin if pair[0] != _ENROLLED)
 
 
 def short_digest(text: str) -> str:

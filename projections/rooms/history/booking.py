@@ -10,7 +10,7 @@ from projections.rooms.domain.ended_meetings import with_altered_past
 from projections.rooms.domain.headcount import times_without_room, uses_headcount
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.moment import meetings_after
-from projections.rooms.domain.origin import Origin, question_texts
+from projections.rooms.domain.origin import Origin, question_texts, without_counts
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.placements import Placements, selection_of
 from projections.rooms.domain.requirements import (
@@ -456,9 +456,10 @@ class BookingStep(NamedTuple):
         return attribution.import_id or None if attribution else None
 
     @property
-    def changes_only_question(self) -> bool:
-        """Whether it asks, answers or removes an import's question, and changes nothing but the origin."""
-        has_same_values = differ_only_in_question(self.before.requirements, self.after.requirements)
+    def changes_only_list_notes(self) -> bool:
+        """Whether it changes an import's question or the numbers of enrolled students, and nothing but the origin."""
+        old, new = self.before.requirements, self.after.requirements
+        has_same_values = differ_only_in_question(old, new) or differ_only_in_counts(old, new)
         return has_same_values and self.before.placements == self.after.placements
 
     @property
@@ -483,6 +484,13 @@ class BookingStep(NamedTuple):
         before = confirmed_state(self.before)
         after = confirmed_state(self.after)
         return with_altered_past(effect_between(before, after, today), self.after.history.moment(self.seq))
+
+
+def differ_only_in_counts(old: Requirements, new: Requirements) -> bool:
+    """Return whether the numbers of enrolled students differ, and nothing else does."""
+    if old.origin == new.origin or old._replace(origin=new.origin) != new:
+        return False
+    return without_counts(old.origin) == without_counts(new.origin)
 
 
 def differ_only_in_question(old: Requirements, new: Requirements) -> bool:

@@ -4,6 +4,7 @@ import re
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.booking_kinds import is_short_event
+from projections.rooms.domain.enrolled_counts import EnrolledCounts
 from projections.rooms.domain.headcount import headcount_as_seats, with_headcount
 from projections.rooms.domain.meeting_times import Hours, Weeks, is_weekly
 from projections.rooms.domain.origin import short_digest
@@ -36,6 +37,7 @@ class ImportedRequest(NamedTuple):
     - `has_crn`: `row_id` is a registration number, so it is no row number, however small it is
     - `member_ids`: for a cross-listed class, the `stored_row_id` of each section, in the order of `names`
     - `former_times`: the hours and weeks with which releases up to 0.9.0 booked its rows, if they were others
+    - `enrolled`: as in `Origin`
     """
 
     line: int
@@ -57,6 +59,7 @@ class ImportedRequest(NamedTuple):
     has_crn: bool = False
     member_ids: tuple[str, ...] = ()
     former_times: tuple[tuple[Hours, Weeks], ...] = ()
+    enrolled: EnrolledCounts = ()
 
     @property
     def key(self) -> tuple[int, str]:

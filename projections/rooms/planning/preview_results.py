@@ -230,6 +230,7 @@ class ListPreview(NamedTuple):
     changes: How far the file departs from its list.
     questions: The corrections that record questions and act on answers. They are sent last, and start no import.
         Those without a `read_seq` concern bookings that the import changes too.
+    enrolled_updates: The corrections that only record new numbers of enrolled students. They are sent like `questions`.
     unfinished: The new bookings of an interrupted import, which are withdrawn before all other steps.
     """
 
@@ -258,6 +259,7 @@ class ListPreview(NamedTuple):
     department_counts: DepartmentCounts = DepartmentCounts()
     changes: ListChanges = ListChanges()
     questions: Sequence[CorrectPlacements] = ()
+    enrolled_updates: Sequence[CorrectPlacements] = ()
     unfinished: Sequence[SupersededAllocation] = ()
 
     @property

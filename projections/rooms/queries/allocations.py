@@ -325,7 +325,7 @@ class AllocationHistory:
             allocation.group, allocation.also = requirements.group or None, requirements.also
         if revision_seqs := booking.revision_seqs:
             for step in map(booking.step_at, reversed(booking.correction_seqs)):
-                if not step.changes_only_question:
+                if not step.changes_only_list_notes:
                     allocation.corrected = step.ts_us
                     break
             placements = schedule_of_booking(booking.at(history.seq), self._today).placements

@@ -23,13 +23,13 @@ from projections.rooms.domain.term_calendar import InvalidDates, Occurrence
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CONFIRMED, DENIED, RELEASED
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.import_questions import is_question_event, question_reversals
+from projections.rooms.queries.import_questions import is_list_note_event, question_reversals
 from projections.rooms.queries.undo import (
     UndoRefused,
     build_reversal_to_state,
     is_outdated_by_exchange,
     state_in_current_term,
-    state_without_later_questions,
+    state_without_later_list_notes,
     with_ended_meetings,
 )
 
@@ -135,7 +135,7 @@ def imports_with_changes(history: RequestHistory, import_ids: Collection[str]) -
 
 
 def _is_change(history: RequestHistory, seq: int) -> bool:
-    return bool(history.rows_at(seq)) and not is_question_event(history, seq)
+    return bool(history.rows_at(seq)) and not is_list_note_event(history, seq)
 
 
 def was_followed_by_empty_import(history: RequestHistory, import_id: str) -> bool:
@@ -187,11 +187,11 @@ class _ImportReader:
         for seq, attribution in history.attributed_events():
             if attribution.import_id == import_id:
                 self.has_left_out_rows |= history.event_type(seq) == RowsLeftOut.__name__
-                if not is_question_event(history, seq):
+                if not is_list_note_event(history, seq):
                     self.seqs.add(seq)
             elif attribution.undone_import_id == import_id:
                 self.has_undo = True
-                if not is_question_event(history, seq):
+                if not is_list_note_event(history, seq):
                     self._undo_seqs.add(seq)
         self._sections_booked_since_import: set[tuple[str, int, str, bool]] = set()
         """The sections that others have booked since the import began."""
@@ -285,13 +285,13 @@ class _ImportReader:
         """Return whether a booking differs from how the import left it. A change that was undone does not count."""
         own_seqs = [seq for seq in (booking.number, *booking.revision_seqs) if seq in self.seqs]
         between = [seq for seq in booking.revision_seqs if own_seqs[0] < seq < own_seqs[-1] and seq not in self.seqs]
-        if not all(booking.step_at(seq).changes_only_question for seq in between):
+        if not all(booking.step_at(seq).changes_only_list_notes for seq in between):
             return True
         imported = booking.at(own_seqs[-1])
         if imported.parameters == booking.parameters and set(imported.placements) == set(booking.placements):
             return False
         earlier = state_in_current_term(imported)
-        current = state_without_later_questions(booking, own_seqs[-1])
+        current = state_without_later_list_notes(booking, own_seqs[-1])
         return without_changes_during(current, earlier, self._period_since(booking, own_seqs[0])) != earlier
 
     def _changes_for_new_request(self, booking: Booking) -> Iterator[ImportChange]:

@@ -8,7 +8,7 @@ from projections.rooms.domain.questions import Question
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CONFIRMED
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.undo import changes_only_questions
+from projections.rooms.queries.undo import changes_only_list_notes
 
 
 def question_reversals(history: RequestHistory, import_id: str) -> list[Amendment]:
@@ -20,7 +20,7 @@ def question_reversals(history: RequestHistory, import_id: str) -> list[Amendmen
             own_seqs.add(seq)
         elif attribution.undone_import_id == import_id:
             undo_seqs.add(seq)
-    question_seqs = {seq for seq in sorted(own_seqs) if is_question_event(history, seq)}
+    question_seqs = {seq for seq in sorted(own_seqs) if is_list_note_event(history, seq)}
     rows = {step.after.row for seq in sorted(question_seqs) for step in history.steps_at(seq)}
     amendments = []
     for booking in map(history.booking, sorted(rows)):
@@ -33,8 +33,8 @@ def question_reversals(history: RequestHistory, import_id: str) -> list[Amendmen
     return amendments
 
 
-def is_question_event(history: RequestHistory, seq: int) -> bool:
-    return history.event_type(seq) == "Corrected" and changes_only_questions(history, seq)
+def is_list_note_event(history: RequestHistory, seq: int) -> bool:
+    return history.event_type(seq) == "Corrected" and changes_only_list_notes(history, seq)
 
 
 def _origin_with_earlier_question(

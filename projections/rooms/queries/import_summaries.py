@@ -56,7 +56,7 @@ def summarize_import(history: RequestHistory, logged: LoggedImport) -> ImportSum
     changes = set()
     for step in steps:
         kind, booking = step.kind, step.after
-        if kind == "Corrected" and step.changes_only_question:
+        if kind == "Corrected" and step.changes_only_list_notes:
             continue
         # The acceptance of a proposal is usually not among the import's events.
         if kind == "Reserved" and (answer_seq := booking.at(history.seq).answered_seq):

@@ -17,7 +17,7 @@ from projections.rooms.queries.undo import (
     UndoRefused,
     follows_reinstatement,
     state_in_current_term,
-    state_without_later_questions,
+    state_without_later_list_notes,
 )
 
 RELEASE_EVENTS: Final = Released.__name__, Reinstated.__name__
@@ -94,7 +94,7 @@ def inverse_of_reinstatement(step: BookingStep, actor: str, reason: str, now: Mo
     is_continued = next_step.seq in booking.revision_seqs and follows_reinstatement(next_step)
     reinstated = next_step.after if is_continued else step.after
     former = state_in_current_term(reinstated)
-    if without_changes_during(state_without_later_questions(booking, reinstated.seq), former, period) != former:
+    if without_changes_during(state_without_later_list_notes(booking, reinstated.seq), former, period) != former:
         conflict = booking.revision_seqs[-1]
         raise UndoRefused(f"event {step.seq} cannot be undone: event {conflict} changed {booking.name} again", conflict)
 

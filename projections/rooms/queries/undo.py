@@ -78,25 +78,25 @@ def last_correction(history: RequestHistory, actor: str | None = None, person: A
     for seq in filterfalse(history.is_completion, history.event_seqs(types=[Corrected.__name__])):
         note = history.event_summary(seq)
         is_own = note and actor in (None, note.actor) and (person is None or is_made_by(history, seq, person))
-        if is_own and not changes_only_questions(history, seq):
+        if is_own and not changes_only_list_notes(history, seq):
             return seq
     return None
 
 
-def changes_only_questions(history: RequestHistory, seq: int) -> bool:
+def changes_only_list_notes(history: RequestHistory, seq: int) -> bool:
     steps = history.steps_at(seq)
-    return bool(steps) and all(step.changes_only_question for step in steps)
+    return bool(steps) and all(step.changes_only_list_notes for step in steps)
 
 
-def state_without_later_questions(booking: Booking, seq: int) -> BookingState:
-    """Return a booking's state with the origin that it had after event `seq`, if only questions changed that since."""
+def state_without_later_list_notes(booking: Booking, seq: int) -> BookingState:
+    """Return a booking's state with the origin that it had after event `seq`, if only list notes changed that since."""
     state = booking.to_state()
     origin = booking.at(seq).requirements.origin
     if origin == state.requirements.origin:
         return state
     for step in map(booking.step_at, booking.revision_seqs):
         has_new_origin = step.before.requirements.origin != step.after.requirements.origin
-        if step.seq > seq and has_new_origin and not step.changes_only_question:
+        if step.seq > seq and has_new_origin and not step.changes_only_list_notes:
             return state
     return state._replace(requirements=state.requirements._replace(origin=origin))
 
@@ -320,7 +320,7 @@ def _build_reversal(step: BookingStep, period: Times) -> _Reversal:
         raise _conflict_error(step.seq, booking.ended_seq, f"released {booking.name}")
     conflict = _conflict_error(step.seq, booking.revision_seqs[-1], f"changed {booking.name} again")
     # An answer that a later import has acted on cannot be taken back.
-    present = booking.to_state() if step.changes_only_question else state_without_later_questions(booking, step.seq)
+    present = booking.to_state() if step.changes_only_list_notes else state_without_later_list_notes(booking, step.seq)
     current = without_changes_during(present, state_in_current_term(new), period)
     if (
         current.requirements.times != new.hours

@@ -1,47 +1,42 @@
 """Compute the time and seat utilization of a term's rooms."""
 
 from bisect import bisect_left
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
-from fractions import Fraction
 from functools import cache
 from itertools import pairwise
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.catalog import Room, positions_in
-from projections.rooms.domain.meeting_times import (
-    DAYS,
-    SLOT_MINUTES,
-    SLOTS_A_DAY,
-    WORKING_HOURS,
-    Hours,
-    is_weekly,
-    slots_in_common,
-)
-from projections.rooms.domain.periods import ALWAYS, NEVER, Times, named_weeks
-from projections.rooms.domain.requested_dates import times_by_enrollment
+from projections.rooms.domain.meeting_times import WORKING_HOURS, Hours
+from projections.rooms.domain.periods import ALWAYS, NEVER, Times
+from projections.rooms.history.records import TermRoomHistory
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.room_uses import occupants, uses_in_other_terms
+from projections.rooms.queries.available_hours import TypicalWeek, closed_times, counted_days, listed_times
+from projections.rooms.queries.room_uses import occupants
+from projections.rooms.queries.seat_demands import BookedRoom, seat_demands
 
-_SLOTS_AN_HOUR: Final = 60 // SLOT_MINUTES
 _SIZE_LIMITS: Final = (0, 20, 40, 60, 100, 200)
 """The most seats of a room in each size group but the last. A room of unknown size has 0."""
 
 
 class RoomUsage(NamedTuple):
-    """The minutes per week that one of a faculty's allocations occupies a single room.
+    """The part of a single room's available times that one of a faculty's allocations occupies.
 
-    Every usable room also has one entry without a faculty, so that unused rooms are counted.
+    Every available room also has one entry without a faculty, so that unused rooms are counted.
 
-    filled   the fraction of seats needed; None if the enrollment or capacity is unknown
-    shared   true if the room is allocated by the hour
-    mobile   true for a classroom that serves as a lab
+    filled     the fraction of seats requested; None if their number or the capacity is unknown
+    enrolled   the same for the students who are actually enrolled
+    shared     true if the room is allocated by the hour
+    mobile     true for a classroom that serves as a lab
     """
 
     room: Room
     faculty: str | None
-    minutes: int = 0
+    times: Times = NEVER
+    duration: int = 0
     filled: float | None = None
+    enrolled: float | None = None
     shared: bool = False
     mobile: bool = False
 
@@ -49,45 +44,66 @@ class RoomUsage(NamedTuple):
 class Utilization(NamedTuple):
     """The utilization of a set of rooms. Times are minutes per week, summed over the rooms.
 
-    open     the available time
-    used     the occupied time
-    known    the part of `used` for which enrollment and capacity are known
-    filled   the fraction of seats needed during `known`; None if `known` is 0
+    open             the available time
+    used             the part of `open` that is occupied
+    known            the part of `used` for which the seats requested and the capacity are known
+    filled           the fraction of seats requested during `known`; None if `known` is 0
+    enrolled_known   the part of `used` for which the students enrolled and the capacity are known
+    enrolled         the fraction of seats that those students fill; None if `enrolled_known` is 0
     """
 
     rooms: int
-    open: int
-    used: int
-    known: int
+    open: float
+    used: float
+    known: float
     filled: float | None
+    enrolled_known: float = 0
+    enrolled: float | None = None
 
     @property
     def used_fraction(self) -> float:
         """The fraction of the available time that is used."""
         return self.used / self.open if self.open else 0.0
 
+    @property
+    def enrolled_known_fraction(self) -> float | None:
+        """The fraction of the used time that `enrolled` describes; None if no time is used."""
+        return self.enrolled_known / self.used if self.used else None
+
 
 class UtilizationQuery:
     """Utilization queries for a term's current allocations or, if it is closed, its final ones.
 
-    Only time within `hours` counts. Closed rooms and pending proposals are excluded, and the past meetings of released
-    requests are included. Meetings, placements, enrollments and closures limited to some weeks are prorated over the
-    term. A term without dates is assumed to end with the last week that any of them names. The closures of
+    A room is available within `hours` on the term's class days, while it is in the term's list and not closed. Only
+    available time can count as used, so every figure describes the same days and hours.
+
+    Pending proposals are excluded, and the past meetings of released requests are included. The closures of
     overlapping terms count, but their bookings do not. Raise KeyError for an unknown term.
     """
 
-    def __init__(self, past: RequestHistory, term: str, hours: Hours = WORKING_HOURS) -> None:
-        proration = self._proration = _Proration(past, term, hours)
-        self._timed_usages = list(_room_usages(past, term, proration))
-        self.stays: Sequence[RoomUsage] = [usage for usage, _ in self._timed_usages]
+    def __init__(
+        self, history: RequestHistory, term: str, hours: Hours = WORKING_HOURS, building: str | None = None
+    ) -> None:
+        term_history = history.terms[term]
+        seq = term_history.last_seq or history.seq
+        catalog = term_history.catalog_at(seq)
+        closures = closed_times(history, term_history, seq)
+        days = counted_days(history, term_history, seq, closures)
+        booked_rooms = list(_booked_rooms(history, term_history, seq))
+        self._week = TypicalWeek(days, hours)
+        self._duration = cache(self._week.duration)  # most sections meet at a few standard times
+        self._available: dict[Room, Times] = {}
+        for position, listed in listed_times(history, term_history, seq, booked_rooms).items():
+            room = catalog.rooms[position]
+            times = (days & listed) - closures.get(position, NEVER)
+            if times and building in (None, room.building):
+                self._available[room] = times
+        self.stays: Sequence[RoomUsage] = list(self._room_usages(term_history, seq, booked_rooms))
         """The use of each room by each allocation."""
-        self._closed_minutes = proration.closed_minutes()
-        self._weekly_minutes = SLOT_MINUTES * slots_in_common(hours, hours)
-        self._rooms = {usage.room for usage in self.stays}
 
     def overall(self) -> Utilization:
         """Return the combined utilization of all rooms."""
-        return self._utilization(self.stays, self._rooms)
+        return self._utilization(self.stays, self._available)
 
     def by_room(self) -> Mapping[Room, Utilization]:
         """Return the utilization of each room, in catalog order."""
@@ -108,14 +124,13 @@ class UtilizationQuery:
         return {names[index]: self._utilization(usages, {usage.room for usage in usages}) for index, usages in groups}
 
     def by_hour(self) -> Mapping[tuple[int, int], float]:
-        """Return the average fraction of open rooms in use, by weekday (Monday is 0) and hour of the day.
+        """Return the fraction of the available time that is used, by weekday (Monday is 0) and hour of the day.
 
-        Days within breaks do not count, and hours without an open room are omitted.
+        A date counts under the weekday whose classes meet on it. Hours without an available room are omitted.
         """
-        proration = self._proration
-        used = proration.slots_by_hour(times for _, times in self._timed_usages)
-        available = proration.slots_by_hour(proration.open_times(self._rooms))
-        return {divmod(hour, 24): used[hour] / slots for hour, slots in sorted(available.items()) if slots}
+        used = self._week.durations_by_hour(usage.times for usage in self.stays)
+        available = self._week.durations_by_hour(self._available.values())
+        return {divmod(hour, 24): used[hour] / total for hour, total in sorted(available.items()) if total}
 
     def by_faculty(self) -> Mapping[str, Utilization]:
         """Return the utilization by faculty, largest first.
@@ -124,9 +139,39 @@ class UtilizationQuery:
         """
         faculties = self._group_by(lambda usage: usage.faculty)
         utilization_by_faculty = {
-            name: self._utilization(usages, self._rooms) for name, usages in faculties.items() if name is not None
+            name: self._utilization(usages, self._available) for name, usages in faculties.items() if name is not None
         }
         return dict(sorted(utilization_by_faculty.items(), key=lambda item: (-item[1].used, item[0])))
+
+    def _room_usages(self, term: TermRoomHistory, seq: int, booked_rooms: Sequence[BookedRoom]) -> Iterator[RoomUsage]:
+        catalog = term.catalog_at(seq)
+        for room in self._available:
+            yield RoomUsage(room, None)
+        counted = defaultdict[int, list[Times]](list)
+        demands = seat_demands(booked_rooms, term.calendar_at(seq))
+        # A new list of rooms can free the past meetings of a released booking for others. Those go first.
+        for booked, demand in sorted(demands, key=lambda pair: bool(pair[0].booking.ended_seq)):
+            booking = booked.booking
+            is_shared = bool(booked.requirements.hours) or booked.times != ALWAYS
+            for position in positions_in(catalog.bits[booked.position]):
+                room = catalog.rooms[position]
+                if room not in self._available:
+                    continue
+                times = demand.times & self._available[room]
+                for other_times in counted[position] if booking.ended_seq else ():
+                    if times.overlaps(other_times):
+                        times -= other_times
+                counted[position].append(times)
+                yield RoomUsage(
+                    room=room,
+                    faculty=booking.faculty,
+                    times=times,
+                    duration=self._duration(times),
+                    filled=demand.requested,
+                    enrolled=demand.enrolled,
+                    shared=is_shared,
+                    mobile=booked.is_mobile,
+                )
 
     def _group_by[Key: Hashable](self, key: Callable[[RoomUsage], Key]) -> Mapping[Key, Sequence[RoomUsage]]:
         groups: defaultdict[Key, list[RoomUsage]] = defaultdict(list)
@@ -134,118 +179,37 @@ class UtilizationQuery:
             groups[key(usage)].append(usage)
         return groups
 
-    def _utilization(self, usages: Sequence[RoomUsage], open_rooms: Collection[Room]) -> Utilization:
-        seat_samples = [
-            (usage.minutes, usage.minutes * usage.room.seats, usage.filled)
-            for usage in usages
-            if usage.filled is not None
-        ]
-        seats = sum(seats for _, seats, _ in seat_samples)
+    def _utilization(self, usages: Sequence[RoomUsage], available_rooms: Collection[Room]) -> Utilization:
+        minutes = self._week.minutes
+        known, filled = _average_fill((usage, usage.filled) for usage in usages)
+        enrolled_known, enrolled = _average_fill((usage, usage.enrolled) for usage in usages)
         return Utilization(
-            rooms=len({usage.room for usage in usages}),
-            open=sum(self._weekly_minutes - self._closed_minutes.get(room.id, 0) for room in open_rooms),
-            used=sum(usage.minutes for usage in usages),
-            known=sum(minutes for minutes, _, _ in seat_samples),
-            filled=sum(seats * fill_ratio for _, seats, fill_ratio in seat_samples) / seats if seats else None,
+            rooms=len({usage.room.id for usage in usages}),
+            open=minutes(sum(self._duration(self._available[room]) for room in available_rooms)),
+            used=minutes(sum(usage.duration for usage in usages)),
+            known=minutes(known),
+            filled=filled,
+            enrolled_known=minutes(enrolled_known),
+            enrolled=enrolled,
         )
 
 
-class _Proration:
-    """Convert times within a term to average minutes per week, counting only those within `hours`."""
-
-    def __init__(self, history: RequestHistory, term: str, hours: Hours) -> None:
-        term_history = self._term = history.terms[term]
-        seq = term_history.last_seq or history.seq
-        self._hours = hours
-        self._closures = dict(term_history.closures_at(seq))
-        for use in uses_in_other_terms(history, term_history, seq):
-            for position in positions_in(use.rooms) if use.holder is None else ():
-                self._closures[position] = self._closures.get(position, NEVER) | use.times
-        if (calendar := term_history.calendar_at(seq)) is not None:
-            self._term_days = calendar.term_days
-            self._class_days = calendar.class_days
-            return
-        week_masks = []
-        placement_times = []
-        for position, row, is_pending, _ in history.room_occupants(term_history, seq):
-            if not is_pending:
-                booking = history.booking(row, seq)
-                week_masks.append(booking.requirements.weeks)
-                if booking.revision_seqs or booking.requirements.schedule:
-                    placement_times.append(booking.times_in(position))
-        for times in (*placement_times, *self._closures.values()):
-            week_masks += [named_weeks(weeks) for _, _, weeks in times.spans]
-        self._term_days = self._class_days = ((1 << max((1, *map(int.bit_length, week_masks)))) - 1,) * len(DAYS)
-
-    def minutes(self, times: Times, *, class_days_only: bool = False) -> int:
-        days = self._class_days if class_days_only else self._term_days
-        total = Fraction()
-        for start, end, weeks in times.spans:
-            if possible_weeks := days[start // SLOTS_A_DAY]:
-                slots = slots_in_common((start, end), self._hours)
-                total += Fraction(slots * (weeks & possible_weeks).bit_count(), possible_weeks.bit_count())
-        return int(SLOT_MINUTES * total)
-
-    def slots_by_hour(self, room_times: Iterable[Times]) -> Counter[int]:
-        """Sum the slots on all class days, by hour of the week."""
-        totals = Counter[int]()
-        spans = Counter(span for times in room_times for span in times.spans)
-        for (start, end, weeks), room_count in spans.items():
-            day_count = (weeks & self._class_days[start // SLOTS_A_DAY]).bit_count()
-            for hour in range(start // _SLOTS_AN_HOUR, (end - 1) // _SLOTS_AN_HOUR + 1):
-                part = max(start, hour * _SLOTS_AN_HOUR), min(end, (hour + 1) * _SLOTS_AN_HOUR)
-                totals[hour] += room_count * day_count * slots_in_common(part, self._hours)
-        return totals
-
-    def open_times(self, rooms: Iterable[Room]) -> list[Times]:
-        open_times = {self._term.catalog.ids[room]: ALWAYS - times for room, times in self._closures.items()}
-        return [open_times.get(room.id, ALWAYS) for room in rooms]
-
-    def closed_minutes(self) -> Mapping[str, int]:
-        """Return the minutes lost by each room that is closed for less than the whole term."""
-        ids = self._term.catalog.ids
-        return {ids[room]: self.minutes(times) for room, times in self._closures.items() if times != ALWAYS}
+def _booked_rooms(history: RequestHistory, term: TermRoomHistory, seq: int) -> Iterator[BookedRoom]:
+    rooms = term.catalog_at(seq).rooms
+    for (position, row, waits, is_mobile), when in occupants(history, term, seq, with_past=True, until_closing=True):
+        if not waits:
+            booking = history.booking(row, seq)
+            yield BookedRoom(booking, booking.requirements, position, rooms[position], when.stored, is_mobile)
 
 
-def _room_usages(history: RequestHistory, term: str, proration: _Proration) -> Iterator[tuple[RoomUsage, Times]]:
-    term_history = history.terms[term]
-    seq = term_history.last_seq or history.seq
-    catalog = term_history.catalog_at(seq)
-    usable = catalog.every & ~term_history.closed_rooms_at(seq)
-    rooms = {catalog.ids[position]: catalog.rooms[position] for position in positions_in(usable)}
-    for room in rooms.values():
-        yield RoomUsage(room, None), NEVER
-    uses = list(occupants(history, term_history, seq, with_past=True, until_closing=True))
-    rooms_by_row = defaultdict[int, list[tuple[Room, Times]]](list)
-    for occupant, dated_times in uses:
-        rooms_by_row[occupant.row].append((catalog.rooms[occupant.position], dated_times.stored))
-    minutes_of = cache(proration.minutes)  # most sections meet at a few standard times
-    for (position, row, waits, is_mobile), dated_times in uses:
-        if waits:
-            continue
-        booking = history.booking(row)
-        assigned_room, requirements = catalog.rooms[position], booking.requirements
-        is_shared = bool(requirements.hours) or dated_times.stored != ALWAYS
-        demands: Iterable[tuple[float, Times]]
-        if booking.headcount:
-            demands = _headcount_shares(booking.headcount, rooms_by_row[row], assigned_room, dated_times.stored)
-        else:
-            demands = times_by_enrollment(requirements, dated_times.stored, dated_times.calendar)
-        for seats, times in demands:
-            minutes = minutes_of(times, class_days_only=is_weekly(dated_times.hours))
-            fill_ratio = min(seats / assigned_room.seats, 1.0) if seats and assigned_room.seats else None
-            for part in assigned_room.parts or (assigned_room.id,):
-                if part in rooms:  # the room of a past meeting may have been removed since
-                    yield RoomUsage(rooms[part], booking.faculty, minutes, fill_ratio, is_shared, is_mobile), times
-
-
-def _headcount_shares(
-    headcount: int, uses: Iterable[tuple[Room, Times]], room: Room, times: Times
-) -> list[tuple[float, Times]]:
-    """Divide a room's `times` by its share of the people, who spread over the booking's simultaneous rooms by size."""
-    parts = [(0, times)]  # each with the total seats of the booking's rooms
-    for other_room, other_times in uses:
-        together = [(seats + other_room.seats, part & other_times) for seats, part in parts]
-        apart = [(seats, part - other_times) for seats, part in parts]
-        parts = [(seats, part) for seats, part in together + apart if part]
-    return [(headcount * room.seats / seats if seats else 0, part) for seats, part in parts]
+def _average_fill(fractions: Iterable[tuple[RoomUsage, float | None]]) -> tuple[int, float | None]:
+    """Return the duration of the known fractions, and their average, weighted by duration and seats."""
+    duration = offered = 0
+    taken = 0.0
+    for usage, fraction in fractions:
+        if fraction is not None:
+            seat_time = usage.duration * usage.room.seats
+            duration += usage.duration
+            offered += seat_time
+            taken += seat_time * fraction
+    return duration, taken / offered if offered else None

@@ -3,6 +3,7 @@
 from collections.abc import Collection, Sequence
 
 from projections.rooms.domain.catalog import SEATS_MAX
+from projections.rooms.domain.enrolled_counts import counts_by_name, enrolled_counts
 from projections.rooms.domain.instructors import combined_times, with_instructors
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import Requirements
@@ -70,6 +71,9 @@ def merge_cross_listed_rows(rows: Sequence[ListRow], booking: TermBooking) -> Li
         room=max(row.request.room for row in rows), keeps_room=any(row.request.keeps_room for row in rows)
     )
     values = Origin.of(requirements)
+    counts = counts_by_name(booking.names, old.enrolled)
+    for row in rows:
+        counts |= counts_by_name(row.names, row.origin.enrolled)
     origin = old._replace(
         times=lead.origin.times,
         seats=seats,
@@ -80,6 +84,7 @@ def merge_cross_listed_rows(rows: Sequence[ListRow], booking: TermBooking) -> Li
         room=max(row.origin.room for row in rows),
         rooms_kept=lead.origin.rooms_kept,
         meanings=lead.origin.meanings,
+        enrolled=enrolled_counts(*map(counts.get, booking.names)),
     )
     return ListRow(lead.index, request, booking.names, origin, booking)
 
@@ -130,6 +135,7 @@ def without_members(row: ListRow, members: Collection[Section], listed: Sequence
         origin = origin._replace(name="")
     row_id, *further_ids = map(origin.id_of_member, positions)
     origin = origin._replace(row_id=row_id, further_ids=tuple(further_ids) if any(further_ids) else ())
+    origin = origin._replace(enrolled=enrolled_counts(*map(counts_by_name(row.names, origin.enrolled).get, names)))
     requirements = requirements._replace(seats=seats, also=names[1:], name=origin.name)
     request = request._replace(fit=with_other_titles(requirements, format_other_titles(requirements, titles)))
     return ListRow(row.index, request, names, origin._replace(members=sizes if names[1:] else ()))

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from projections.rooms.domain.catalog import SEATS_MAX
+from projections.rooms.domain.enrolled_counts import EnrolledCounts, counts_by_name, enrolled_counts
 from projections.rooms.domain.origin import KEPT, Origin
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.section_titles import OTHER_TITLES
@@ -38,6 +39,7 @@ def with_kept_values(row: ListRow, bookings: Sequence[TermBooking]) -> ListRow:
         request = request._replace(classrooms=counts[0], labs=counts[1])
     new = Origin.of(request.requirements)
     origin = row.origin._replace(times=new.times, seats=new.seats, needs=new.needs, details=new.details)
+    origin = origin._replace(enrolled=_kept_counts(row, bookings))
     if not origin.has_kept_rooms and any(booking.origin.has_kept_rooms for booking in bookings):
         # Otherwise the next import would join the parts of a section that meets in several rooms.
         origin = origin._replace(room=request.room, rooms_kept=origin.rooms_kept and KEPT)
@@ -48,6 +50,14 @@ def with_origin(request: ImportedRequest, requirements: Requirements, origin: Or
     """Return a new request. A question stays with the booking that it was asked about."""
     origin = origin._replace(question=())
     return request._replace(fit=requirements._replace(origin=origin.to_stored()))
+
+
+def _kept_counts(row: ListRow, bookings: Sequence[TermBooking]) -> EnrolledCounts:
+    counts: dict[str, int] = {}
+    for booking in bookings:
+        counts |= counts_by_name(booking.names, booking.origin.enrolled)
+    counts |= counts_by_name(row.names, row.origin.enrolled)
+    return enrolled_counts(*map(counts.get, row.names))
 
 
 def _with_kept_enrollments(row: ListRow, bookings: Sequence[TermBooking]) -> ListRow:

@@ -457,6 +457,7 @@ class ListComparison:
                     list_name=self._options.list_name,
                     row_id=request.stored_row_id,
                     further_ids=request.stored_further_ids,
+                    enrolled=request.enrolled,
                     room=request.room if request.keeps_room else "",
                     meanings=request.meanings,
                     sources=request.sources,

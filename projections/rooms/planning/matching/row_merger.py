@@ -7,6 +7,7 @@ from dataclasses import replace
 from projections.rooms.commands import Amendment
 from projections.rooms.domain.booking_kinds import is_short_event, may_be_tests
 from projections.rooms.domain.date_scope import date_scope
+from projections.rooms.domain.enrolled_counts import updated_counts
 from projections.rooms.domain.meeting_times import Hours, is_weekly
 from projections.rooms.domain.origin import KEPT_LATER, Origin, stated_times
 from projections.rooms.domain.requested_dates import has_past_meeting, resolve_dates, week_numbering_calendar
@@ -102,6 +103,7 @@ class RowMerger(RowDifferences):
             accounts=new.accounts if ACCOUNTS in fields else old.accounts,
             row_id=new.row_id or old.row_id,
             further_ids=new.further_ids or old.further_ids,
+            enrolled=updated_counts(old.enrolled, new.enrolled),
             replaces=old.replaces,
             is_beside_classes=new.is_beside_classes or is_short_class,
             name=row.names[0] if SECTIONS in fields else old.name,

@@ -25,7 +25,7 @@ def untimed_request(request: ImportedRequest, list_name: str) -> ImportedRequest
         return request
     requirements = request.requirements
     origin = Origin.of(requirements)._replace(list_name=list_name, meanings=request.meanings, sources=request.sources)
-    return with_origin(request, requirements, origin)
+    return with_origin(request, requirements, origin._replace(enrolled=request.enrolled))
 
 
 def untimed_list_rows(requests: Sequence[ImportedRequest]) -> list[ListRow]:

@@ -1,15 +1,12 @@
 """Record a question for each row that the dry run could not apply, and remove those that no longer apply."""
 
-from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import Final, TypeAlias
 
-from projections.rooms.commands import Amendment, CorrectPlacements
 from projections.rooms.domain.origin import Origin
-from projections.rooms.domain.questions import NO_FREE_ROOM, WHOLE_ROWS, Question, with_question
+from projections.rooms.domain.questions import NO_FREE_ROOM, WHOLE_ROWS, Question
 from projections.rooms.domain.requirements import ANY, dated_span_text
 from projections.rooms.domain.series import dated_span_of
-from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.planning.connected_groups import connected_groups
 from projections.rooms.planning.import_check import CheckRule
 from projections.rooms.planning.matching.answers import (
@@ -24,9 +21,9 @@ from projections.rooms.planning.matching.list_comparison import ListComparison
 from projections.rooms.planning.matching.list_row import ListRow
 from projections.rooms.planning.matching.row_changes import DATES, FACULTY, HOURS, NEEDS, ROOM, ROOMS, SEATS, SECTIONS
 from projections.rooms.planning.preview_results import ListPreview, PreviewRow, RowQuestion
-from projections.rooms.planning.trial.amendment_batches import RowAmendment, amend_in_batches
 from projections.rooms.planning.trial.division_questions import find_division_questions
-from projections.rooms.planning.trial.dry_run import NO_CORRECTION, DryRun
+from projections.rooms.planning.trial.dry_run import DryRun
+from projections.rooms.planning.trial.list_notes import record_list_notes, stored_origin
 
 _Key: TypeAlias = tuple[int, str]
 
@@ -39,7 +36,7 @@ _LISTED_DATES_MAX: Final = 3
 
 
 def with_questions(dry_run: DryRun, term: str, preview: ListPreview, comparison: ListComparison) -> ListPreview:
-    """Return a finished preview with its rows' questions, and with the corrections that record them."""
+    """Return a finished preview with its rows' questions, and with the corrections of `list_notes`."""
     finder = _QuestionFinder(dry_run, preview.rows, comparison)
     asked = finder.find()
     questions: dict[_Key, Question | None] = dict.fromkeys(comparison.questioned)
@@ -48,12 +45,12 @@ def with_questions(dry_run: DryRun, term: str, preview: ListPreview, comparison:
         if booking.request.key in comparison.askable:
             questions[booking.request.key] = comparison.answers.question_of(booking)
     questions |= find_division_questions(comparison, questions)
-    corrections, refused_keys = _record_questions(dry_run, term, preview, comparison, questions)
+    notes = record_list_notes(dry_run, term, preview, comparison, questions)
     rows = list(preview.rows)
     for index, each in asked.items():
-        if each.key not in refused_keys:
+        if each.key not in notes.refused_keys:
             rows[index] = rows[index]._replace(question=each)
-    return preview._replace(rows=rows, questions=corrections)
+    return preview._replace(rows=rows, questions=notes.questions, enrolled_updates=notes.enrolled_updates)
 
 
 class _QuestionFinder:
@@ -105,7 +102,7 @@ class _QuestionFinder:
         self._asked[index] = RowQuestion(key, question)
 
     def _may_hold_question(self, key: _Key) -> bool:
-        return key in self._comparison.askable and _stored_origin(self._dry_run, key) is not None
+        return key in self._comparison.askable and stored_origin(self._dry_run, key) is not None
 
     def _question_about_rows(self, indexes: Sequence[int]) -> Question:
         rows = [self._comparison.list_rows[index] for index in indexes]
@@ -166,49 +163,3 @@ def _shown_values(row: ListRow, fields: Sequence[str]) -> Origin:
         name=values.name if SECTIONS in fields else "",
         room=values.room if ROOM in fields else "",
     )
-
-
-def _stored_origin(dry_run: DryRun, key: _Key) -> Origin | None:
-    """Return None if the dry run has released the booking."""
-    outcome = dry_run.state.find_outcome(key[0], request_id_of(key[1]))
-    return None if outcome is None or outcome.released_seq else Origin.from_stored(outcome.fit.origin)
-
-
-def _record_questions(
-    dry_run: DryRun,
-    term: str,
-    preview: ListPreview,
-    comparison: ListComparison,
-    questions: dict[_Key, Question | None],
-) -> tuple[list[CorrectPlacements], set[_Key]]:
-    """Return the corrections that give these bookings their questions, and the bookings for which they are refused."""
-    groups = defaultdict[tuple[int | None, bool], list[RowAmendment]](list)
-    for amendment, is_untouched in _amendments_for(dry_run, comparison, questions):
-        sender = amendment.faculty_id if preview.options.by_faculty else None
-        groups[sender, is_untouched].append(RowAmendment(amendment, "", ANY))
-    corrections = []
-    refused_keys: set[_Key] = set()
-    for (_, is_untouched), rows in groups.items():
-        result = amend_in_batches(rows, lambda batch: dry_run.correct(term, amendments=tuple(batch)))
-        refused_keys.update((each.faculty_id, each.transaction_id) for each in result.refused)
-        read_seq = preview.seq if is_untouched else 0
-        corrections += [NO_CORRECTION._replace(amendments=tuple(each), read_seq=read_seq) for each in result.batches]
-    return corrections, refused_keys
-
-
-def _amendments_for(
-    dry_run: DryRun, comparison: ListComparison, questions: dict[_Key, Question | None]
-) -> Iterator[tuple[Amendment, bool]]:
-    """Yield each amendment that changes an origin, and whether the import leaves its booking alone otherwise."""
-    for key, question in questions.items():
-        stored = origin = _stored_origin(dry_run, key)
-        if origin is None:
-            continue
-        booking = comparison.askable.get(key)
-        is_untouched = False
-        if booking is not None and stored == Origin.from_stored(booking.outcome.fit.origin):
-            origin = booking.origin  # it includes the values that an answer has made the base
-            is_untouched = key not in dry_run.corrected
-        origin = with_question(origin, question)
-        if origin != stored:
-            yield Amendment(*key, origin=origin.to_stored()), is_untouched

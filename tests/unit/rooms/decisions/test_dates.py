@@ -375,7 +375,7 @@ def test_utilization_is_prorated_over_the_dates():
     campus.close("A-1", TWO_WEEKS)
     usages = UtilizationQuery(campus.history, TERM).by_room().values()
     assert [(usage.used, usage.open) for usage in usages] == [
-        (120 * 14 // 16, 3_600 * 14 // 16),
+        (120 * 14 // 16, 4 * 720 * 14 // 16 + 720 * 13 // 15),  # one weekday has a holiday
         (120 * 2 // 16, 3_600),
     ]
 

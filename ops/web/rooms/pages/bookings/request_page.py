@@ -179,7 +179,7 @@ def _last_undoable_seq(booking: Booking, entries: Sequence[HistoryEntry]) -> int
     steps = [booking.step_at(entry.seq) for entry in entries]
     if is_answer(steps[0]):
         return steps[0].seq
-    last = next(step for step in steps if not (step.kind == "Corrected" and step.changes_only_question))
+    last = next(step for step in steps if not (step.kind == "Corrected" and step.changes_only_list_notes))
     return last.seq - 1 if last.kind == "Corrected" and follows_reinstatement(last) else last.seq
 
 

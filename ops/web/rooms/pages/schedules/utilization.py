@@ -10,8 +10,20 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
-from ops.services.export_rows import BUILDING, FACULTY, ROOM, SIZE, utilization_figures, utilization_groups
+from ops.services.timetable import UnknownName
+from ops.services.utilization import (
+    BUILDING,
+    FACULTY,
+    ROOM,
+    SIZE,
+    HourGrid,
+    UtilizationFigures,
+    report_rooms,
+    resolve_building,
+    utilization_groups,
+)
 from ops.text.translations import Translations
+from ops.text.workbook import NamedSheet
 from ops.web.live.log_follower import LogFollower
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_page_in_worker, render_template, run_download_in_worker, translations_for
@@ -32,24 +44,40 @@ KINDS: Final = (CLASSROOM, LAB, MOBILE, SHARED)
 BY: Final = {"edificio": BUILDING, "capacidad": SIZE, "facultad": FACULTY, "aula": ROOM}
 """The ways to group utilization, keyed by their value in the URL."""
 
-USED: Final = ("hours", "used", "percent", "seats", "unknown")
-_PAGE_FIGURES: Final = ("hours", "used", "percent", "requested", "unknown")
+BY_HOUR: Final = "hora"
+"""The value that downloads only the grid, because a CSV file holds one table."""
+
+USED: Final = ("hours", "used", "percent", "seats", "unknown", "enrolled", "enrolled_known")
+_PAGE_FIGURES: Final = ("hours", "used", "percent", "requested", "unknown", "enrolled", "enrolled_known")
 """Downloads keep the titles in `USED`, because spreadsheets refer to them."""
 
 
 def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[PageRoute]:
     """Return the routes of the utilization page and its downloads."""
 
-    def utilization_calculator(room_map: RoomMap, opening_hours: TimeInput) -> UtilizationQuery | None:
+    def selected_building(request: Request, room_map: RoomMap) -> str | None:
+        if not room_map.has_begun:
+            return None
+        try:
+            return resolve_building(follower.history, room_map.term, request.query_params.get("edificio"))
+        except UnknownName as error:
+            raise HTTPException(404, translations_for(request)("shares.no_building", building=error.name)) from None
+
+    def utilization_calculator(room_map: RoomMap, when: TimeInput, building: str | None) -> UtilizationQuery | None:
         """Return the room utilization calculator for the term, or None if the term has not been opened yet."""
-        return UtilizationQuery(follower.history, room_map.term, opening_hours.hours) if room_map.has_begun else None
+        return UtilizationQuery(follower.history, room_map.term, when.hours, building) if room_map.has_begun else None
 
     @render_page_in_worker
     def show_utilization_page(request: Request) -> Response:
         room_map = room_map_for_request(request, map_builder)
         translate = translations_for(request)
         opening_hours = _parse_opening_hours(request)
-        utilization = utilization_calculator(room_map, opening_hours)
+        building = selected_building(request, room_map)
+        utilization = utilization_calculator(room_map, opening_hours, building)
+        rooms = report_rooms(follower.history, room_map.term) if utilization else ()
+        address = term_query_prefix(room_map, map_builder)
+        if building:
+            address += f"{urlencode({'edificio': building})}&"
         group_by = request.query_params.get("por", "")
         group_by = group_by if group_by in BY else next(iter(BY))
         return render_template(
@@ -58,15 +86,17 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
             room_map=room_map,
             rows=_count_rooms_by_faculty(utilization) if utilization else (),
             heads=_faculty_share_headings(translate),
-            address=term_query_prefix(room_map, map_builder),
+            address=address,
+            building=building,
+            buildings=list(dict.fromkeys(room.building for room in rooms)),
             by=group_by,
             all_by=BY,
             opening_hours=opening_hours,
             when=urlencode({"cuando": opening_hours.text}),
-            whole=utilization_figures(utilization.overall()) if utilization else None,
+            whole=UtilizationFigures.of(utilization.overall()) if utilization else None,
             use=list(_utilization_rows(utilization, BY[group_by])) if utilization else (),
             use_heads=_utilization_headings(translate, BY[group_by], _PAGE_FIGURES),
-            by_hour=utilization.by_hour() if utilization else {},
+            grid=HourGrid.of(utilization) if utilization else None,
             day_codes=DAYS,
             has_overlap=room_map.has_begun and _shares_rooms(follower.history, room_map.term),
         )
@@ -78,22 +108,29 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         opening_hours = _parse_opening_hours(request)
         if opening_hours.problem:
             raise HTTPException(400, opening_hours.problem)
-        utilization = utilization_calculator(room_map, opening_hours)
+        building = selected_building(request, room_map)
+        utilization = utilization_calculator(room_map, opening_hours, building)
+        scope = f"{room_map.term} {building}" if building else room_map.term
+        grid = _grid_sheet(HourGrid.of(utilization) if utilization else HourGrid((), {}), translate)
+        if request.query_params.get("por") == BY_HOUR:
+            name = f"{translate('shares.use_by_hour')} {scope}"
+            return table_download_response(name, request.url.path, grid.columns, grid.rows)
         group_by = BY.get(request.query_params.get("por", ""))
         if group_by is None:
-            name = f"{translate('shares.faculties')} {room_map.term}"
+            name = f"{translate('shares.faculties')} {scope}"
             return table_download_response(
                 name,
                 request.url.path,
                 _faculty_share_headings(translate),
                 _count_rooms_by_faculty(utilization) if utilization else (),
             )
-        name = f"{translate('shares.use')} {room_map.term}"
+        name = f"{translate('shares.use')} {scope}"
         return table_download_response(
             name,
             request.url.path,
             _utilization_headings(translate, group_by),
             _utilization_rows(utilization, group_by) if utilization else (),
+            [grid],
         )
 
     return [
@@ -111,6 +148,11 @@ def _parse_opening_hours(request: Request) -> TimeInput:
     """Parse the opening hours against which utilization is measured, defaulting to working hours."""
     translate = translations_for(request)
     return parse_hours_input(request.query_params.get("cuando", "").strip() or translate("shares.working"), translate)
+
+
+def _grid_sheet(grid: HourGrid, translate: Translations) -> NamedSheet:
+    days = [translate(f"short_days.{DAYS[weekday]}") for weekday in grid.weekdays]
+    return NamedSheet(translate("shares.heat"), [translate("shares.hour"), *days], grid.table_rows())
 
 
 def _faculty_share_headings(translate: Translations) -> Sequence[str]:
@@ -151,7 +193,7 @@ def _utilization_headings(translate: Translations, group_by: str, figures: Seque
 def _utilization_rows(utilization_of: UtilizationQuery, group_by: str) -> Iterator[Sequence[str | float | None]]:
     if group_by == ROOM:
         for room, use in utilization_of.by_room().items():
-            yield room.id, room.building, room.seats or None, *utilization_figures(use)
+            yield room.id, room.building, room.seats or None, *UtilizationFigures.of(use)
         return
     for name, use in utilization_groups(utilization_of, group_by).items():
-        yield name, use.rooms, *utilization_figures(use)
+        yield name, use.rooms, *UtilizationFigures.of(use)

@@ -130,6 +130,7 @@ class ImportView:
         column_form = build_column_form(parsed_file.column_table.by_priority, REQUEST_FILES, translate)
         has_answers = parsed_file.answers_to_save or (job.options.answers and preview and preview.questions)
         updates_today = preview and (preview.questions or job.left_out_records(self._follower.history, preview))
+        updates_enrolled = preview and preview.enrolled_updates
         changes_bookings = bool(pending or withdrawn or (preview and preview.moves))
         reason = refusal.reason if (refusal := job.term_refusal) else None
         return {
@@ -138,8 +139,10 @@ class ImportView:
             "plan": self._plan_template_context(preview) if preview and not job.submission else None,
             "pending": pending,
             "withdrawn": withdrawn,
-            "has_effect": preview is not None and bool(changes_bookings or has_answers or updates_today),
+            "has_effect": preview is not None
+            and bool(changes_bookings or has_answers or updates_today or updates_enrolled),
             "only_updates_today": bool(updates_today and not changes_bookings),
+            "only_updates_enrolled": bool(updates_enrolled and not changes_bookings),
             "may_replace": preview is None or may_change_bookings(actor_of(self._person), preview),
             "offers_release": job.options.releases_missing or report.would_releasing_matter,
             "may_release": all(

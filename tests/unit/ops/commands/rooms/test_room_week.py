@@ -122,7 +122,7 @@ def test_room_use_counts_only_the_selected_hours(campus: Path) -> None:
     use = "room", "use", "--dir", campus, "--term", "2025-2"
     process = aulario(*use)
     assert "\n4 rooms: 30 % of the hours are used, and 86.3 % of their seats are requested then\n" in process.stderr
-    row = "B1,B,classroom,45,12,12,100,,12\n"
+    row = "B1,B,classroom,45,12,12,100,,12,,0\n"
     assert row in aulario(*use, "--by", "room", "--when", "Saturday 8-20", "-o", "csv").stdout
 
 
