@@ -111,10 +111,15 @@ def _find_obstacle_in_schedule(times: Requirements, old: TermCalendar, new: Term
         return _hours_on(series.pattern, old, day) if is_in_range(day) and not is_paused(day) else None
 
     for redated in days:
-        if _hours_on(series.pattern, old, redated.old):
-            if paused_day := next(filter(is_paused, redated), None):
-                return ExchangeObstacle(ObstacleCause.EDITED, paused_day)
-            if is_in_range(redated.old) != is_in_range(redated.new):
+        has_hours = bool(_hours_on(series.pattern, old, redated.old))
+        if has_hours and (paused_day := next(filter(is_paused, redated), None)):
+            return ExchangeObstacle(ObstacleCause.EDITED, paused_day)
+        if is_in_range(redated.old) != is_in_range(redated.new):
+            # Outside its range, the pattern may lack a weekday that the series has around the new date.
+            has_hours_nearby = is_in_range(redated.new) and any(
+                _first_value(regular_hours, nearby_days, old) for nearby_days in _dates_around(redated, old)
+            )
+            if has_hours or has_hours_nearby:
                 return ExchangeObstacle(ObstacleCause.RANGE, next(filter(is_in_range, redated)))
         if _is_out_of_place(regular_hours, redated, old):
             return ExchangeObstacle(ObstacleCause.CHANGED, redated.old)

@@ -154,6 +154,12 @@ def hold_talk(campus):
     campus.reserve("Talk", 1, 0, fit=Requirements(dates=((TUESDAY, 600, 660),)))
 
 
+def start_late_with_new_weekday(campus):
+    amend(campus, hours=at("WE 08:00-10:00"))
+    assert isinstance(campus.correct(amendments=(Amendment(1, "Algebra", first="2026-11-02"),)), TermChangeResult)
+    amend(campus, "2026-10-26", hours=at(*MO_WE))
+
+
 def begin_holiday(campus):
     campus.set_log_time(f"{HOLIDAY} 07:00")
 
@@ -171,6 +177,7 @@ AUDITED_OBSTACLES = [
     (TUESDAY, begin_holiday, "EXCHANGE_PAST", HOLIDAY),
 ]
 OTHER_OBSTACLES = [
+    (SATURDAY, start_late_with_new_weekday, "range", SATURDAY),
     (TUESDAY, lambda campus: amend(campus, "2026-10-05", "2026-10-23", cancels=True), "edited", HOLIDAY),
     (TUESDAY, lambda campus: move(campus, HOLIDAY, HOLIDAY), "changed", HOLIDAY),
     (TUESDAY, lambda campus: amend(campus, TUESDAY, seats=35), "changed", HOLIDAY),
