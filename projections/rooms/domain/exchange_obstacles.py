@@ -168,7 +168,9 @@ def _is_out_of_place(value_on: _ValueOnDay, redated: RedatedDay, calendar: TermC
     value = value_on(redated.old)
     if value is None:
         return False
-    earlier, later = (_first_value(value_on, days, calendar) for days in _dates_around(redated, calendar))
+    earlier_days, later_days = _dates_around(redated, calendar)
+    earlier = _first_value(value_on, earlier_days, calendar)
+    later = _first_value(value_on, later_days, calendar)
     if earlier is None or later is None or earlier == later:
         known_value = later if earlier is None else earlier
         return known_value not in (None, value)
