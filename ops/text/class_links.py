@@ -31,5 +31,7 @@ def details_in_words(booking: Booking, details: NamedTexts, translate: Translati
 def _link_kind(booking: Booking) -> str:
     if booking.owner or booking.requirements.replaced_meeting:
         return "make_up"
+    if booking.requirements.class_event:
+        return booking.requirements.class_event
     # Staff also name a class to continue it beyond its term.
     return "exam" if is_single_date(booking.at(0).requirements) else "continuation"

@@ -4,7 +4,7 @@ import pytest
 
 import aulario
 from tests.api.student_system import FRONT_ENDS, StudentSystem
-from tests.api.writing import booked_classes, row
+from tests.api.writing import booked_classes, coordinator_token, row
 from tests.api.writing import writer as writer
 
 
@@ -55,3 +55,21 @@ def test_new_file_keeps_its_rooms(api, writer, tmp_path, front_end, options):
     seq = writer.last_seq()
     assert system.send_file(front_end, faculty=1) == {"Art 01": "unchanged"}
     assert (len(booked_classes(writer)), writer.last_seq()) == (1 if options else 2, seq)
+
+
+def test_grid_books_the_exams_of_the_classes(api, writer):
+    writer.send_list([row("Art", "Mo 8-10"), row("Gym", "Mo 10-12"), row("Law", "Tu 8-10")])
+    path = f"/terms/{writer.term}/sections?grid=true&leave_out=gym"
+    grid = b"Days,From,Date,Start,End\nMWF,8:00,2026-10-17,9:00,11:00\n"
+    writer.call("PUT", path, grid, token=coordinator_token(api, 1), status=403)
+    assert "not within the term" in writer.call("PUT", path, grid.replace(b"2026", b"2030"), status=422)["detail"]
+    result = writer.call("PUT", path, grid)
+    assert [(each["name"], each["status"]) for each in result["sections"]] == [
+        ("Art 01", "ACCEPTED"),
+        ("Law 01", "UNCLEAR"),
+    ]
+    assert "left out by choice: Gym 01" in result["notes"]
+    meetings = writer.call("GET", f"/meetings?term={writer.term}&program=Art&whole_term=true")["meetings"]
+    assert [each.get("class_event") for each in meetings] == [None, "exam"]
+    api.run("undo-import", result["import_id"], "--yes")
+    assert booked_classes(writer) == [["Art 01"], ["Gym 01"], ["Law 01"]]

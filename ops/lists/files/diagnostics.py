@@ -13,7 +13,7 @@ WARNINGS: Final = frozenset((
     "nameless_meeting", "bad_account", "many_accounts", "week_counts", "unused_labs",
     "outside_domain", "unused_column", "kept_skip", "su_is_sunday", "compact_start", "doubtful_weeks",
     "unused_calendar_weeks", "one_day_range", "unread_days", "unread_dates", "split_calendar_weeks",
-    "other_term_dates", "weeks_around_recess", "room_not_booked",
+    "other_term_dates", "weeks_around_recess", "room_not_booked", "grid_class_day", "grid_choices_not_kept",
 ))  # fmt: skip
 """The notes that are shown above a preview, because they often mean that the file was not read as intended."""
 

@@ -13,6 +13,7 @@ from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.periods import NEVER, Times, union
+from projections.rooms.domain.requirements import EXAM
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CONFIRMED, DENIED
@@ -36,6 +37,7 @@ SECTION: Final = "section"
 NO_ROOM: Final = Place("Sin aula / No room")
 """The location of a meeting that has no room. A calendar application does not state its user's language."""
 
+_EXAM_LABEL: Final = "Examen / Exam"
 _CLOSED_TERM_RETENTION: Final = timedelta(days=365)
 
 
@@ -276,11 +278,12 @@ def build_section_version(
     meetings = Times.of(booking.hours) - booking.to_state().released
     if unplaced := meetings - union(times for _, times in placements):
         placements.append((NO_ROOM, unplaced))
+    summary = names if requirements.title in names else f"{names}: {requirements.title}"
     return SectionVersion(
         hours=booking.hours,
         meetings=meetings,
         is_all_week=not requirements.hours,
         placements=tuple(placements),
-        summary=names if requirements.title in names else f"{names}: {requirements.title}",
+        summary=f"{_EXAM_LABEL} · {summary}" if requirements.class_event == EXAM else summary,
         stamp=change_stamp,
     )

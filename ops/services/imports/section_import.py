@@ -20,7 +20,8 @@ from ops.lists.files.tables import read_candidate_tables
 from ops.lists.request_import import RequestImport
 from ops.lists.times.week_numbering import WeekNumbering, parse_week_numbering
 from ops.services.client_calls.arguments import invalid_argument, require_faculty
-from ops.services.errors import Forbidden
+from ops.services.errors import Forbidden, InvalidInput
+from ops.services.grids.grid_list import GRID_RELEASE_LIMIT, read_grid_list
 from ops.services.imports.bulk_submit import BulkSubmission
 from ops.services.imports.errors import ImportInterrupted, ImportRefused
 from ops.services.imports.import_results import ImportReport
@@ -72,15 +73,19 @@ class SectionsToImport(NamedTuple):
     release_limit: str | None = None
     force: bool = False
     replace: bool = False
+    grid: bool = False
+    leave_out: Sequence[str] = ()
+    include: Sequence[str] = ()
 
 
 def check_sections(
     history: RequestHistory, config: ClusterConfig, actor: Actor, sections: SectionsToImport
 ) -> set[int]:
     """Return the faculties that a list may name. Raises Forbidden, InvalidInput or ImportRefused."""
-    for option in ("faculty", "sheets", "keep_rooms", "cross_listed", "encoding"):
+    for option in ("faculty", "sheets", "keep_rooms", "cross_listed", "encoding", "grid"):
         if sections.file is None and getattr(sections, option):
             raise invalid_argument(option, "applies only to a file; omit it, or send a file instead of rows")
+    _check_grid_options(sections)
     if sections.replace and sections.keeps_existing:
         raise invalid_argument("replace", "cannot be combined with keep")
     _parse_week_numbers(sections)
@@ -96,6 +101,15 @@ def check_sections(
     if term in history.terms and history.terms[term].closed_seq is not None:
         raise ImportRefused(f"the term {term} is closed", TERM_CLOSED, "term")
     return faculty_ids if sections.file is None else set(requestable_faculties(config, actor))
+
+
+def _check_grid_options(sections: SectionsToImport) -> None:
+    for option in ("leave_out", "include"):
+        if getattr(sections, option) and not sections.grid:
+            raise invalid_argument(option, "applies only to a grid; add grid=true, or omit it")
+    for option in ("faculty", "sheets", "keep_rooms", "week_numbers"):
+        if sections.grid and getattr(sections, option) not in (None, (), []):
+            raise invalid_argument(option, "does not apply to a grid; omit it")
 
 
 def import_sections(
@@ -117,7 +131,7 @@ def import_sections(
         sections.term,
         sections.list_name,
         sections.faculty,
-        is_unattended=sender is not None,
+        is_unattended=sender is not None and not sections.grid,
         is_complete=sections.releases_missing,
     )
     with recorder.recording():
@@ -135,7 +149,10 @@ def _plan_and_send(
 ) -> ImportResult:
     reader = log.query(partial(ListReader.for_term, config=config, term=sections.term, list_name=sections.list_name))
     is_file = sections.file is not None
-    if is_file:
+    if sections.grid:
+        parsed_file, sections = _read_grid(log, get_actor(), sections)
+        parsed_list = ParsedList(parsed_file, {}, {})
+    elif is_file:
         parsed_list = ParsedList(_read_file(reader.with_log(log), config, get_actor(), sections), {}, {})
     else:
         parsed_list = _read_rows(log, reader, config, sections)
@@ -248,8 +265,7 @@ def _read_file(reader: ListReader, config: ClusterConfig, actor: Actor, sections
         parsed_file = reader.read(source, config.faculty_names(), options, by_room=sections.keep_rooms)
         parsed_file = with_list_choices(parsed_file, cross_listed=sections.cross_listed, keep_rooms=sections.keep_rooms)
     except UndecodableFile as cause:
-        remedy = "state its encoding, as in `Content-Type: text/csv; charset=windows-1252` or Python's `encoding`"
-        raise invalid_argument("file", f"{cause}, or {remedy}") from None
+        raise _encoding_error(cause) from None
     except InvalidImportFile as cause:
         remedy = "give a faculty" if cause.diagnostic.code == "no_faculty" else "check the file with aulario import"
         raise invalid_argument("file", f"{cause}; {remedy}") from None
@@ -260,6 +276,28 @@ def _read_file(reader: ListReader, config: ClusterConfig, actor: Actor, sections
         actor.require_role(principals.program(faculty_id))
     _require_usable_file(parsed_file)
     return parsed_file
+
+
+def _read_grid(log: ImportLog, actor: Actor, sections: SectionsToImport) -> tuple[RequestImport, SectionsToImport]:
+    """Return a grid's list, and the options with which it is imported. Raises Forbidden or InvalidInput."""
+    actor.operator_role()  # a grid applies to the classes of all faculties
+    try:
+        source = read_candidate_tables(sections.file or b"", encoding=sections.encoding)
+        grid_list = read_grid_list(log.query_in_child, sections.term, source, sections.list_name)
+        grid_list = grid_list.with_named_choices(sections.leave_out, sections.include)
+    except UndecodableFile as cause:
+        raise _encoding_error(cause) from None
+    except InvalidImportFile as cause:
+        raise invalid_argument("file", str(cause)) from None
+    limit = sections.release_limit or str(GRID_RELEASE_LIMIT)
+    return grid_list.to_import(), sections._replace(
+        list_name=grid_list.name, releases_missing=True, release_limit=limit
+    )
+
+
+def _encoding_error(cause: UndecodableFile) -> InvalidInput:
+    remedy = "state its encoding, as in `Content-Type: text/csv; charset=windows-1252` or Python's `encoding`"
+    return invalid_argument("file", f"{cause}, or {remedy}")
 
 
 def _require_usable_file(parsed_file: RequestImport) -> None:

@@ -9,6 +9,7 @@ from starlette.concurrency import run_in_threadpool
 
 from ops.errors import OperationError
 from ops.lists.request_import import RequestImport
+from ops.services.grids.grid_list import GridList
 from ops.services.imports.bulk_submit import BulkSubmission
 from ops.services.imports.ended_term import TermEnded
 from ops.services.imports.import_preview import PlanningProgress
@@ -64,7 +65,8 @@ class ImportJob(ListImport):
     - `lost_names`: the classes that lost their rooms through that refusal
     - `error`: the error that stopped the sending
     - `error_code`: its code, if the primary accepts nothing more of this submission
-    - `answer_error`: why the meanings that the user has just chosen were not applied
+    - `answer_error`: why the meanings or classes that the user has just chosen were not applied
+    - `grid_list`: the source of the requests, if the file is a grid
     - `file`: the uploaded file, until it is stored for download as `stored_key` or storing fails with `store_error`
     """
 
@@ -86,6 +88,7 @@ class ImportJob(ListImport):
     review: FileReview | None = None
     unknown_faculties: UnknownFaculties | None = None
     file: ImportFile | None = None
+    grid_list: GridList | None = None
     stored_key: str | None = None
     store_error: str | None = None
     _preview_ready: threading.Event = field(default_factory=threading.Event)

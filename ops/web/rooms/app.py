@@ -55,7 +55,7 @@ from ops.web.rooms.pages.lecturers import my_week, own_booking
 from ops.web.rooms.pages.room_changes import correction_preview, corrections
 from ops.web.rooms.pages.room_changes.closure_steps import ClosureStepPages
 from ops.web.rooms.pages.schedules import calendars, public_timetable, rooms, utilization, week
-from ops.web.rooms.pages.uploads import example_files, file_downloads, import_undo, imports
+from ops.web.rooms.pages.uploads import example_files, file_downloads, grid_upload, import_undo, imports
 from ops.web.routes import Access
 from ops.web.server import WebApp
 from ops.web.views.day_filter import NOW
@@ -140,7 +140,7 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
             ),
             NavigationEntry("/aulas", "layout.calendar"),
             NavigationEntry("/solicitudes", "request.title", other_paths=(MEETING_PATH,)),
-            NavigationEntry(terms.PATH, "terms.title", other_paths=(imports.PATH, "/importaciones")),
+            NavigationEntry(terms.PATH, "terms.title", other_paths=(imports.PATH, grid_upload.PATH, "/importaciones")),
             NavigationEntry(access.PATH, "access.title", is_visible_to=Access.OPERATORS.allows),
             NavigationEntry("/registro", "log.title"),
             NavigationEntry(system_status.PATH, "system.title", is_visible_to=is_operator_or_auditor),

@@ -11,7 +11,6 @@ from ops.web.views.schedule_blocks import Block, BlockBuilder
 from ops.web.views.visible_terms import VisibleTerms
 from projections.rooms.domain.periods import Times
 from projections.rooms.queries.dated_schedule import DatedSchedule, ScheduledMeeting
-from projections.rooms.queries.timetable import instructor_names
 
 
 class NextMeeting(NamedTuple):
@@ -110,7 +109,7 @@ class ClassMeetings:
             numbers = set()
             for term in terms:
                 candidates = history.candidates_by_text(term, self.name)
-                numbers.update(booking.number for booking in candidates if self.name in instructor_names(booking))
+                numbers.update(each.number for each in candidates if self.name in each.requirements.instructor_names)
         return _ClassRequests(numbers, announced_denials(history, map(history.booking_by_number, numbers)))
 
     def _first_days(self, requests: _ClassRequests, start: date, *, is_forward: bool) -> Iterator[date]:

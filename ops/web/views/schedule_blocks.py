@@ -22,6 +22,7 @@ from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import SLOT_MINUTES
 from projections.rooms.domain.name_matching import search_key
 from projections.rooms.domain.real_week import weekday_code
+from projections.rooms.domain.requirements import EXAM, MAKE_UP
 from projections.rooms.domain.section_titles import further_sections_with_titles
 from projections.rooms.domain.term_rules import FACULTY_ROLE
 from projections.rooms.history.columns import RELEASED
@@ -261,7 +262,9 @@ class BlockBuilder:
         """Describe a meeting. Its room is named unless that is `row_room`, under which it is listed."""
         requirements, translate = meeting.requirements, self.translate
         label, title = meeting.name, "" if requirements.title == meeting.program else requirements.title
-        if meeting.is_single_date and title:
+        if requirements.class_event == EXAM:
+            label = translate("class_link.exam", name=label)
+        elif meeting.is_single_date and title and not requirements.class_event:
             label, title = title, label
         details = [meeting.room.id if meeting.room and meeting.room != row_room else "", title]
         details += further_sections_with_titles(requirements)
@@ -310,6 +313,8 @@ class BlockBuilder:
         if not self.audience.is_public and meeting.is_over_capacity:
             people = meeting.requirements.seats_on(meeting.day)
             return "problem", translate("schedule.over_capacity", people=people, seats=meeting.room.seats)
+        if meeting.requirements.class_event == MAKE_UP:
+            return "weekly", translate("schedule.make_up")
         is_make_up = meeting.requirements.class_booking and (meeting.owner or meeting.requirements.replaced_meeting)
         return "single" if meeting.is_single_date else "weekly", translate("schedule.make_up") if is_make_up else ""
 

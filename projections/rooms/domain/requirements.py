@@ -41,7 +41,11 @@ CLASS_BOOKING: Final = "class_booking"
 REPLACED_MEETING: Final = "replaced_meeting"
 """The detail in which a make-up class stores the cancelled meeting, as a `dated_span_text`."""
 
-CLASS_LINK_DETAILS: Final = CLASS_BOOKING, REPLACED_MEETING
+CLASS_EVENT: Final = "class_event"
+EXAM, MAKE_UP = CLASS_EVENTS = "exam", "make_up"
+"""The detail in which a booking from a grid stores what it is to its class, and the detail's values."""
+
+CLASS_LINK_DETAILS: Final = CLASS_BOOKING, REPLACED_MEETING, CLASS_EVENT
 """The details that people neither read nor edit as texts."""
 
 NamedTexts: TypeAlias = tuple[tuple[str, str], ...]
@@ -220,6 +224,18 @@ class Requirements(NamedTuple):
         return parse_booking_number(dict(self.details).get(CLASS_BOOKING, ""))
 
     @property
+    def class_event(self) -> str:
+        """EXAM or MAKE_UP if a grid made the booking for its class, and otherwise empty."""
+        event = dict(self.details).get(CLASS_EVENT, "")
+        return event if event in CLASS_EVENTS and self.class_booking else ""
+
+    @property
+    def instructor_names(self) -> list[str]:
+        """The names in the detail `instructor`."""
+        names = dict(self.details).get("instructor", "").split(";")
+        return [name.strip() for name in names if name.strip()]
+
+    @property
     def replaced_meeting(self) -> Occurrence | None:
         """The meeting in the detail REPLACED_MEETING, if that is valid."""
         return parse_replaced_meeting(dict(self.details).get(REPLACED_MEETING, ""))
@@ -349,4 +365,6 @@ def is_class_link(name: str, text: str) -> bool:
     """Return whether a detail is a valid one of CLASS_LINK_DETAILS, and so is no text that a person wrote."""
     if name == CLASS_BOOKING:
         return bool(parse_booking_number(text))
+    if name == CLASS_EVENT:
+        return text in CLASS_EVENTS
     return name == REPLACED_MEETING and parse_replaced_meeting(text) is not None

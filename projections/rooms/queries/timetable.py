@@ -195,11 +195,6 @@ def titles_of_courses(bookings: Iterable[Booking]) -> dict[str, str]:
     return {name: titles[name] for name in sorted(titles, key=name_sort_key)}
 
 
-def instructor_names(booking: Booking) -> list[str]:
-    names = dict(booking.requirements.details).get("instructor", "").split(";")
-    return [name.strip() for name in names if name.strip()]
-
-
 def section_names(booking: Booking) -> tuple[str, ...]:
     """Return the names that select a booking as a section: its own, a new displayed name, and cross-listed ones."""
     return section_name(booking.program, booking.requirements.group), *booking.requirements.further_names

@@ -78,6 +78,9 @@ def _parse_release_limit(_context: click.Context, _option: click.Parameter, text
     help="Give sections the rooms that the file names (default: yes for a new list, else as before).",
 )
 @click.option("--spread", is_flag=True, help="Give new rows for one date as many classrooms as they need.")
+@click.option("--grid", "is_grid", is_flag=True, help="FILE is an exam grid or a make-up day for the term's classes.")
+@click.option("--leave-out", "left_out", multiple=True, metavar="TEXT", help="With --grid: skip matching classes.")
+@click.option("--include", "included", multiple=True, metavar="TEXT", help="With --grid: book matching classes.")
 @click.option("--in-order", is_flag=True, help="Assign rooms row by row, without a plan.")
 @click.option("--ignore-order", is_flag=True, help="Give earlier rows no priority, if more then fit.")
 @click.option("--move", is_flag=True, help="Move existing allocations for sections that lack a room or seats.")
@@ -115,6 +118,9 @@ def import_file(
     A value can mean nothing, skip (the row), lab, weeks:1,3,5 or text:OTHER. The value * stands for all others.
     --column and --value are kept for later lists with the same faculties and mostly the same titles.
 
+    With --grid, the term's classes get exams or make-up classes in a list of their own. --leave-out and --include look
+    for whole words in names, details and faculties, accept * and ?, and are kept for the next time.
+
     --add-faculties adds the file's unknown faculties to the cluster. They have no process or key of their own, so
     adding them and booking for them need an operator's key.
 
@@ -129,6 +135,7 @@ def import_file(
       aulario import courses.csv --column "Size=seats" --value "Type:Workshop=lab"
       aulario import courses.csv --faculty 1 --release-missing --move
       aulario import courses.csv --faculty 1 --list classes --release-missing --yes
+      aulario import finals.csv --grid --leave-out lab --leave-out "L0*"
     """
     # The importer is large, so garbage collection would slow down its lazy import.
     if (module := "ops.commands.rooms.imports.request_file") not in sys.modules:

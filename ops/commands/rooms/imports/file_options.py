@@ -45,3 +45,13 @@ class FileOptions(NamedTuple):
     spread: bool = False
     week_numbers: _WeekNumbers | None = None
     encoding: str | None = None
+    is_grid: bool = False
+    left_out: tuple[str, ...] = ()
+    included: tuple[str, ...] = ()
+
+    @property
+    def has_list_options(self) -> bool:
+        """Whether an option says how to read a list of sections, and so cannot apply to a grid."""
+        columns = self.columns, self.sheets, self.duration, self.first, self.week_numbers, self.meanings, self.roles
+        rows = self.apart, self.keep_rooms is not None, self.add_faculties, self.confirmed_faculties
+        return any((*columns, *rows, self.forget_answers))

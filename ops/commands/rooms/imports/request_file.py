@@ -38,7 +38,13 @@ from ops.commands.rooms.imports.import_output import (
 )
 from ops.commands.rooms.imports.list_question import advise_commands, ask_for_list_name
 from ops.commands.rooms.imports.value_output import print_answer_notes, print_errors_to_stderr, print_value_summary
-from ops.commands.rooms.options.import_files import print_file_warnings, read_import_file
+from ops.commands.rooms.options.grid_file import read_grid_file
+from ops.commands.rooms.options.import_files import (
+    print_diagnostics,
+    print_file_warnings,
+    read_import_file,
+    without_warnings,
+)
 from ops.commands.rooms.options.known_faculty import require_current_faculty
 from ops.commands.rooms.options.unknown_faculties import FacultiesToAdd
 from ops.commands.terminal.abbreviations import room_list
@@ -59,6 +65,7 @@ from ops.lists.request_rows import ROLES
 from ops.log.local_log import LocalLog
 from ops.log.log_source import LogOutdated
 from ops.services.bookings.new_requests import booked_times
+from ops.services.grids.grid_list import GRID_RELEASE_LIMIT
 from ops.services.imports.bulk_submit import (
     BulkSubmission,
     current_rooms,
@@ -122,6 +129,10 @@ def import_request_file(
         raise click.UsageError("--in-order cannot be combined with --ignore-order or --move")
     if options.keep_columns and not options.columns:
         raise click.UsageError("--keep-columns needs --columns")
+    if (options.left_out or options.included) and not options.is_grid:
+        raise click.UsageError("--leave-out and --include need --grid")
+    if options.is_grid and (faculty_id is not None or options.has_list_options):
+        raise click.UsageError("--grid takes faculties and rooms from the term's classes; omit the options for lists")
     gc.set_threshold(YOUNG_OBJECTS_MAX)
     config = current_configuration(cluster, local_log(cluster))
     require_current_faculty(faculty_id, config)
@@ -131,7 +142,7 @@ def import_request_file(
         config.current_term if term is None else term,
         options.list_name or "",
         faculty_id,
-        is_unattended=options.yes and not options.is_dry_run,
+        is_unattended=options.yes and not (options.is_dry_run or options.is_grid),
         is_complete=options.release_missing,
     )
     with recorder.recording():
@@ -155,10 +166,12 @@ def _preview_and_send(
     term = config.current_term if term is None else term
     log = local_log(cluster)
     new_faculties = FacultiesToAdd(cluster, config, options.add_faculties, options.confirmed_faculties, yes=assume_yes)
-    reader = ListReader.for_term(_read_history(log), config, term, options.list_name or "").with_log(
-        LocalImportLog(log)
-    )
-    parsed_file = _read_request_file(file, reader, faculty_id, options, new_faculties)
+    history = _read_history(log)
+    if options.is_grid:
+        parsed_file, options = _read_grid(file, LocalImportLog(log), term, options)
+    else:
+        reader = ListReader.for_term(history, config, term, options.list_name or "").with_log(LocalImportLog(log))
+        parsed_file = _read_request_file(file, reader, faculty_id, options, new_faculties)
     if parsed_file.has_only_unknown_faculties:
         if output == JSON and options.show_all:
             print_json_unclear_rows(ImportReport(parsed_file, None, _SAY))
@@ -199,6 +212,9 @@ def _preview_and_send(
         if preview is not None:
             _print_changes_to_stderr(parsed_file, preview)
         print_errors_to_stderr(parsed_file)
+        if options.is_grid:  # only its notes name the classes that are left out
+            with redirect_stdout(sys.stderr):
+                print_diagnostics(without_warnings(parsed_file.notes), ())
         if options.show_all:  # existing scripts expect only requests
             print_json_unclear_rows(ImportReport(parsed_file, preview, _SAY))
     if (outside_rows := parsed_file.rows_outside_term) and not outside_rows.is_whole_list:
@@ -276,6 +292,22 @@ def _read_request_file(
     if options.again:
         parsed_file = parsed_file.with_all_rooms()
     return with_list_choices(parsed_file, cross_listed=options.cross_listed, keep_rooms=options.keep_rooms)
+
+
+def _read_grid(file: Path, log: LocalImportLog, term: str, options: FileOptions) -> tuple[RequestImport, FileOptions]:
+    """Return a grid's list, and the options with which it is imported."""
+    grid_list = read_grid_file(
+        file,
+        log.query,
+        term,
+        encoding=options.encoding,
+        list_name=options.list_name or "",
+        left_out=options.left_out,
+        included=options.included,
+    )
+    limit = GRID_RELEASE_LIMIT if options.release_limit is None else options.release_limit
+    options = options._replace(list_name=grid_list.name, release_missing=True, release_limit=limit, show_all=True)
+    return grid_list.to_import(), options
 
 
 def _print_changes_to_stderr(parsed_file: RequestImport, preview: ListPreview) -> None:
@@ -520,7 +552,7 @@ def _print_requests(
 
 def _skipped_row(row: SkippedRow, result: RowResult) -> Mapping[str, Any]:
     return {
-        "line": result.line,
+        "line": result.line or None,
         "program": row.program,
         "group": row.group,
         "hours": row.times_text,

@@ -24,8 +24,9 @@ _SAY: Final = get_translations(LANGUAGE)
 def print_value_summary(parsed_file: RequestImport, row_errors: Sequence[Diagnostic], *, shows_all: bool) -> None:
     """Print the table of columns, and the notes and problems by cause. The caller prints the warnings."""
     columns = parsed_file.column_table.by_priority
-    click.echo()
-    print_column_table(columns, shows_all=shows_all)
+    if columns:
+        click.echo()
+        print_column_table(columns, shows_all=shows_all)
     print_option_hints(columns, ROLES, REQUEST_MEANINGS)
     notes = without_warnings(parsed_file.notes)
     for label, diagnostics in (("note", notes), ("PROBLEM", parsed_file.problems), ("unclear", row_errors)):

@@ -1,5 +1,6 @@
 """`aulario allocations` and `aulario term list`: the allocations and terms in a log."""
 
+from pathlib import Path
 from typing import Any
 
 import click
@@ -8,17 +9,22 @@ from ops.commands.log.options import at_option, log_options
 from ops.commands.log.queries import listed_history, print_note_if_renamed
 from ops.commands.rooms.listings.allocation_output import format_time_cell, print_allocations, print_records
 from ops.commands.rooms.options.allocation_filter import add_filter_options
+from ops.commands.rooms.options.default_term import default_term
 from ops.commands.rooms.options.known_faculty import require_known_faculty
 from ops.commands.rooms.options.write_back_option import WriteBackOptions, add_write_back_options, print_file_with_rooms
+from ops.commands.terminal.exit_codes import OK
 from ops.commands.terminal.listing import print_compact_table
+from ops.commands.terminal.options import FILE_THERE
 from ops.commands.terminal.output import output_option
 from ops.config.cluster_options import ClusterOptions
+from ops.errors import REFUSED
 from ops.log.log_point import LogPoint
 from ops.services.listings import AllocationFilter, viewed_day
 from ops.services.terms.term_dates import calendar_json_fields, describe_term_break, find_term_calendar
 from ops.text.output_formats import CSV, JSON, TABLE, XLSX
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.queries.allocations import AllocationHistory, TermSummary
+lazy from ops.commands.rooms.listings.grid_rows import print_grid_rows
 
 TERM_COLUMNS = ("term", "state", "opened", "closed", "allocations", "classrooms", "labs")
 DATE_FIELDS = ("first", "last", "pauses")
@@ -33,9 +39,15 @@ TERM_FIELDS = (
 @at_option
 @add_filter_options
 @add_write_back_options
+@click.option("--grid", type=FILE_THERE, metavar="FILE", help="Print the exams or make-up classes of this grid.")
 @output_option(TABLE, JSON, CSV, XLSX)
 def allocations(
-    cluster: ClusterOptions, at: LogPoint | None, selected: AllocationFilter, into: WriteBackOptions, output: str
+    cluster: ClusterOptions,
+    at: LogPoint | None,
+    selected: AllocationFilter,
+    into: WriteBackOptions,
+    grid: Path | None,
+    output: str,
 ) -> None:
     """Show every confirmed allocation: which program has which rooms.
 
@@ -50,6 +62,9 @@ def allocations(
 
     With --into, print a copy of a file that was imported with `aulario import`, with the columns "Aulario room" and
     "Aulario note" added. --term defaults to the current term, and --faculty is that of rows that name none.
+
+    With --grid, print the list that an exam grid or a make-up day gives the term's classes, and exit with status 1 if a
+    class matches no row. `aulario import FILE --grid` books it.
 
     The table shows consecutive rooms as a range. In a terminal it has one row per allocation, with an abbreviated
     transaction id; piped output has every column in full.
@@ -84,6 +99,13 @@ def allocations(
       aulario allocations cluster/server-a --room B01-L01 --all
       aulario allocations --into fall.xlsx > fall-rooms.xlsx
     """
+    if grid is not None:
+        if any(into._replace(encoding=None)) or any(selected._replace(term=None)):
+            raise click.UsageError("--grid cannot be combined with --into or with filters other than --term")
+        history = listed_history(cluster, at)
+        term = selected.term or default_term(cluster, history)
+        is_complete = print_grid_rows(grid, history, term, into.encoding, output)
+        raise click.exceptions.Exit(OK if is_complete else REFUSED)
     into.check(selected, output)
     history = listed_history(cluster, at)
     require_known_faculty(selected.faculty_id, cluster, history)

@@ -77,6 +77,7 @@ class MeetingRow(Struct, omit_defaults=True, kw_only=True):
     dates: str | None
     details: Details = None
     display_name: DisplayName = ""
+    class_event: Annotated[str, Meta(description="`exam` or `make_up`, if a grid booked it for its class.")] = ""
 
 
 class MeetingPage(Struct):
@@ -153,8 +154,10 @@ def _first_day_to_show(requested_day: date | None, term: TermState, *, is_closed
 def _meeting_row(history: RequestHistory, meeting: Meeting, seq: int, reader: Reader) -> MeetingRow:
     cells = timetable_row(history, meeting, get_translations("en"), seq)
     fields: dict[str, Any] = {name: cells.get(name) for name in MeetingRow.__struct_fields__}
+    booking = history.booking_by_number(meeting.request, seq)
+    fields["class_event"] = booking.requirements.class_event
     if not reader.reads_everything:
-        fields["details"] = dict(reader.details_of(history.booking_by_number(meeting.request, seq))) or None
+        fields["details"] = dict(reader.details_of(booking)) or None
     if not reader.is_staff:
         del fields["seats"], fields["faculty"]
     return MeetingRow(**fields)

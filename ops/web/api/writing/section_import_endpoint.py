@@ -60,6 +60,9 @@ class ImportParameters(Input):
         str | None,
         Meta(description="What plain numbers of weeks count: `term`, `teaching`, `calendar`, or a date in week 1."),
     ] = None
+    grid: Annotated[bool, Meta(description="The file is an exam grid or a make-up day. Needs an operator.")] = False
+    leave_out: list[str] = []  # noqa: RUF012 - msgspec copies it
+    include: list[str] = []  # noqa: RUF012 - msgspec copies it
 
 
 async def import_sections(call: Call, parameters: ImportParameters, body: SectionList | bytes) -> ImportResult:
@@ -69,6 +72,9 @@ async def import_sections(call: Call, parameters: ImportParameters, body: Sectio
     import continues; send the same list again for its result.
     A CSV file or workbook is treated as by `aulario import --yes`. Repeat `sheet` for several sheets, or give `*`.
     A CSV file that is not Unicode needs a `charset` in its content type.
+
+    With `grid`, each `leave_out` skips the classes that have its words in a name or detail, and each `include` books
+    such classes after all. Both are kept for the next import of the grid.
     """
     content_type = parse_content_type(call.request.headers.get("content-type", ""))
     sections = SectionsToImport(
@@ -87,6 +93,9 @@ async def import_sections(call: Call, parameters: ImportParameters, body: Sectio
         keep_rooms=parameters.keep_rooms,
         cross_listed=parameters.cross_listed,
         spread=parameters.spread,
+        grid=parameters.grid,
+        leave_out=parameters.leave_out,
+        include=parameters.include,
         week_numbers=parameters.week_numbers,
         encoding=content_type.get_content_charset() if isinstance(body, bytes) else None,
     )

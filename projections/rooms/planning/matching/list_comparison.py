@@ -510,6 +510,9 @@ class ListComparison:
             return
         sent_keys = untimed_keys(requests, self._state) - {each.request.key for each in bookings if is_amended(each)}
         listed_names = {(request.faculty_id, name) for request in requests for name in request.names}
+        # A grid's unclear row stands for an exam, although the class itself has the same name.
+        if any(request.requirements.class_event for request in requests):
+            bookings = list(filter(self._ownership.may_change, bookings))
         for booking in bookings:
             if booking in self._comparer.claimed or not self._coverage.includes_booking(booking):
                 continue

@@ -13,6 +13,7 @@ from projections.rooms.domain.meeting_times import hours_overlap, is_weekly
 from projections.rooms.domain.origin import Origin, stated_times
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.questions import ROOM_FIELD
+from projections.rooms.domain.requested_dates import is_single_date
 from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
 from projections.rooms.planning.matching.list_row import ListRow
 from projections.rooms.planning.matching.meeting_edits import (
@@ -77,6 +78,10 @@ class RowDifferences:
     def booking_matches_row(self, row: ListRow, booking: TermBooking) -> bool:
         """Return whether a booking, as it is now, serves a row without a change."""
         current = booking.outcome.fit
+        listed = row.request.requirements
+        # An exam at the hours of its class's last meeting would lose its room with the class.
+        if (listed.class_event or current.class_event) and is_single_date(listed) != is_single_date(current):
+            return False
         fields = self._differing_fields(row, booking, Origin.of(current))
         has_needs = set(row.request.requirements.needs) <= set(current.needs) or self._are_rooms_suitable(row, booking)
         return has_needs and all(field in (NEEDS, ACCOUNTS) or field.startswith(DETAILS) for field in fields)

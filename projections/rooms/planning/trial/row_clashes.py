@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from projections.rooms.commands import DENIED
 from projections.rooms.decisions.blocking_requests import HeldRoom, PendingRequests, suitable_rooms
 from projections.rooms.decisions.scratch_occupancy import FreeRooms
-from projections.rooms.domain.clashes import TaughtClass, find_clashes
+from projections.rooms.domain.clashes import Clash, TaughtClass, find_clashes
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import Times
@@ -37,13 +37,17 @@ def rows_with_clashes(
         is_changed_or_new = row.former or not row.seq
         if is_changed_or_new and (outcome := dry_run.outcome(row.wish)):
             sent[row.wish.key] = index, outcome
-    if not any(outcome.fit.instructors for _, outcome in sent.values()):
+    # A list's author has seen who teaches when. A grid makes new times, so instructors without accounts count too.
+    compares_names = any(outcome.fit.class_event for _, outcome in sent.values())
+    if not compares_names and not any(outcome.fit.instructors for _, outcome in sent.values()):
         return {}
 
     def build(term: Term, key: TransactionKey, outcome: TransactionOutcome) -> TaughtClass:
         fit, program = outcome.fit, state.programs[key[0], outcome.program_id]
         name = " / ".join((display_name(program, fit), *fit.also))
         owner = "" if fit.accounts else state.owner_of(key)
+        if compares_names:
+            fit = fit._replace(accounts=(*fit.accounts, *fit.instructor_names))
         return TaughtClass(term.name, (key[0], transaction_id_of(key[1])), name, fit, term.calendar, owner)
 
     classes = {}  # by the event that confirmed or denied them
@@ -67,11 +71,17 @@ def rows_with_clashes(
         for account in taught.accounts:
             by_account[account].append(taught)
     updated: dict[int, PreviewRow] = {}
-    for clash in find_clashes(changes, by_account.__getitem__, dry_run.now.day):
+    for clash in _without_repeated_names(list(find_clashes(changes, by_account.__getitem__, dry_run.now.day))):
         index, _ = sent[clash.key]
         row = updated.get(index, rows[index])
         updated[index] = row._replace(clashes=(*row.clashes, clash))
     return updated
+
+
+def _without_repeated_names(clashes: Sequence[Clash]) -> list[Clash]:
+    """Drop the clashes that were found by an instructor's name if an account shows them too."""
+    by_account = {(clash.key, clash.other) for clash in clashes if "@" in clash.account}
+    return [clash for clash in clashes if "@" in clash.account or (clash.key, clash.other) not in by_account]
 
 
 def rows_with_held_rooms(dry_run: DryRun, term: Term, rows: RowsByIndex) -> RowsByIndex:

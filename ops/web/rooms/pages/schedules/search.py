@@ -22,7 +22,7 @@ from projections.rooms.domain.name_matching import name_sort_key, search_key, se
 from projections.rooms.history.columns import CLOSED, CONFIRMED, HELD
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.room_lookup import find_former_names
-from projections.rooms.queries.timetable import instructor_names, section_names, titles_of_courses
+from projections.rooms.queries.timetable import section_names, titles_of_courses
 
 SCHEDULES_MAX: Final = 60
 TEXT_CHARS_MAX: Final = 200
@@ -146,7 +146,7 @@ def _candidate_subjects(history: RequestHistory, context: ScheduleContext, text:
         if booking.state in (CONFIRMED, CLOSED) and not booking.owner:
             sections.update(section_names(booking))
         if not is_public:
-            instructors.update(instructor_names(booking))
+            instructors.update(booking.requirements.instructor_names)
     subjects = _places(context, ROOM, text)
     subjects += [Subject(PROGRAM, name, titles[name]) for name in courses]
     subjects += [Subject(SECTION, name) for name in sorted(sections - courses.keys(), key=name_sort_key)]

@@ -1,4 +1,4 @@
-"""/ejemplos: example lists of rooms and courses in the reader's language, which can be imported as they are."""
+"""/ejemplos: example lists of rooms and courses, and an exam grid, in the reader's language."""
 
 import csv
 from collections.abc import Mapping, Sequence
@@ -15,7 +15,7 @@ from ops.web.server import run_download_in_worker, translations_for
 from ops.web.views.downloads import EXPORTS, table_download_response
 
 _FOLDER: Final = Path(__file__).parents[4] / "data/examples"
-_LISTS: Final = {"aulas": "rooms", "cursos": "courses"}
+_LISTS: Final = {"aulas": "rooms", "cursos": "courses", "examenes": "grid"}
 """The names of the files in `ops/data/examples`, by their names in a URL."""
 
 

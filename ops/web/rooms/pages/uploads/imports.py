@@ -42,6 +42,8 @@ from ops.web.authentication import SignedInUser
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.administration.first_steps import has_courses, publishing_url
+from ops.web.rooms.pages.uploads.grid_choices import apply_grid_choices, describe_grid
+from ops.web.rooms.pages.uploads.grid_upload import GridPages
 from ops.web.rooms.pages.uploads.import_columns import REQUEST_FILES, ColumnChooser
 from ops.web.rooms.pages.uploads.import_preview import ImportView
 from ops.web.rooms.pages.uploads.import_values import ANSWER_FIELDS, read_answers
@@ -108,6 +110,7 @@ def build_routes(
         PageRoute(PATH, pages.show_upload_form, Access.STAFF),
         PageRoute(PATH, pages.handle_upload, Access.PROGRAMS, methods=["POST"]),
         pages.chooser.build_route(),
+        *pages.grids.build_routes(),
         PageRoute(PATH + "/{key}/facultades", pages.add_faculties, Access.OPERATORS, methods=["POST"]),
         PageRoute(PATH + "/{key}/periodo", pages.read_for_other_term, Access.PROGRAMS, methods=["POST"]),
         PageRoute(PATH + "/{key}", pages.show_preview, Access.STAFF),
@@ -131,6 +134,7 @@ class _ImportPages:
         self._uploads = uploads
         self._command_sender = CommandSender(config, follower)
         self.chooser = ColumnChooser(REQUEST_FILES, self._faculty_choices)
+        self.grids = GridPages(config, follower, map_builder, self._start_preview)
 
     def _preselected_term(self) -> str:
         """Return the usual term of a page or, once the current term has ended, a draft that awaits its courses."""
@@ -331,6 +335,7 @@ class _ImportPages:
             no_keys=", ".join(_forbidden_faculties(job, self._config, person)),
             **view.values(),
             week_numbers=week_numbers,
+            grid=job.grid_list and describe_grid(job.grid_list, translate),
             is_undone=job.submission is not None and was_undone(history, job.submission.import_id),
             schedule_url=self._schedule_url(job),
             publishing_url=publishing_url(history, job.term),
@@ -341,11 +346,11 @@ class _ImportPages:
     def _schedule_url(self, job: ImportJob) -> str:
         """Return the URL of the day grid on the term's nearest weekday, since a weekend would look empty.
 
-        Most days of a year would look empty too, so there it is the list's first date.
+        Most days of a year would look empty too, so there it is the list's first date, as for a grid.
         """
         term = job.term
         calendar = self._map_builder.calendar(term)
-        if calendar is not None and is_year(self._follower.history, term):
+        if calendar is not None and (job.grid_list or is_year(self._follower.history, term)):
             times = union(Times.of(request.requirements.times) for request in job.requests)
             if meetings := DatedTimes(times, (), calendar).occurrences():
                 return day_url(term, meetings[0].day)
@@ -365,6 +370,10 @@ class _ImportPages:
         if person is None or _forbidden_faculties(job, self._config, person):
             raise HTTPException(403)
         fields = await read_form(request)
+        if job.grid_list and operator_principal(person) is None:  # as for its upload
+            raise HTTPException(403)
+        if job.grid_list and job.doubt and "otra_lista" in fields:
+            return await self.grids.preview_as_other_list(request, job, str(fields["otra_lista"]))
         if job.review and job.doubt and "otra_lista" in fields:
             return await self._read_as_other_list(request, job.review, str(fields["otra_lista"]))
         if job.review and _changes_reading(fields, job.review):
@@ -386,7 +395,11 @@ class _ImportPages:
         is_interrupted |= job.error_code is not None  # it can continue only as a new import
         # A script that ignores the preview has not seen its ticked boxes, so it gets the command's defaults.
         is_unseen = job.version == 1 and job.has_file_choices and "vista" not in fields
-        if is_interrupted or (job.submission is None and _apply_preview_form_choices(job, fields, person, is_unseen)):
+        has_new_choices = False
+        if not is_interrupted and job.submission is None:
+            has_new_choices = _apply_preview_form_choices(job, fields, person, is_unseen)
+            has_new_choices |= await apply_grid_choices(job, fields, translations_for(request))
+        if is_interrupted or has_new_choices:
             await job.refresh_preview(person.actor)
         elif job.submission is None or job.error is not None:
             await self._send_unless_outdated(request, job, person, is_unseen)
