@@ -14,7 +14,7 @@ from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.policies.departments import CourseNames, own_department_rooms
 from tests.laws.calls import Caller
-from tests.laws.campus import TERM, opened_campus, run_command
+from tests.laws.campus import OPEN_TERM, TERM, opened_campus, run_command
 
 ROOMS = "Room,Seats,Equipment,Department\nA,30,pc,\nB,30,,\nM1,40,,MATH / STAT\nM2,50,,MATH\nP,45,,PC\nHall,300,,ART\n"
 HEADER = "Course,Students,Hours\n"
@@ -109,6 +109,21 @@ def test_book_all_prefers_own_rooms(campus):
 def test_column_of_the_course_list_names_the_department(campus):
     send("Algebra,20,Mo 8-10,Stat\n", header="Course,Students,Hours,Department\n")
     assert rooms(campus) == {"Algebra": "M1"}
+
+
+def test_columns_that_an_earlier_release_left_unused_stay_unused(monkeypatch):
+    rows, header = "Algebra,20,Mo 8-10,Stat\n", "Course,Students,Hours,Department\n"
+    for module in ("tables.columns", "courses.extra_columns"):
+        monkeypatch.setattr(f"ops.lists.{module}.is_department_title", lambda _title: False)
+    with opened_campus(room_list=ROOMS) as campus:
+        send(rows, header=header)
+        monkeypatch.undo()
+        seq = campus.history.seq
+        run(*OPEN_TERM)
+        send(rows, header=header)
+        assert campus.history.seq == seq
+        run(*OPEN_TERM, "--column", "Department=departments")
+        assert campus.history.terms[TERM].catalog.rooms[-1].departments == ("ART",)
 
 
 def test_named_and_preferred_rooms_win(campus):
