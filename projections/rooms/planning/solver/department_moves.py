@@ -36,6 +36,7 @@ class _DepartmentMoves:
         self._assignment = assignment
         self._problem = assignment.problem
         self._settled_sections = assignment.unmoved_allocations()
+        self._tried_sections = 0
         self._acceptable_rooms = [self._rooms_no_worse(section, room) for section, room in enumerate(assignment.rooms)]
 
     def _rooms_no_worse(self, section: int, room: int) -> int:
@@ -56,31 +57,33 @@ class _DepartmentMoves:
         if not own_rooms >> assignment.rooms[section] & 1:
             assignment.commit()
             assignment.put(section, NO_ROOM)
-            if not self._place(section, own_rooms, self._settled_sections, CHAIN_LENGTH_MAX):
+            self._tried_sections = self._settled_sections
+            if not self._place(section, own_rooms, CHAIN_LENGTH_MAX):
                 assignment.rollback()
                 return
             assignment.commit()
         self._settled_sections |= 1 << section
 
-    def _place(self, section: int, rooms: int, staying: int, chain_length: int) -> bool:
-        """Give an unplaced section one of `rooms` without displacing the `staying` sections, or change nothing."""
+    def _place(self, section: int, rooms: int, chain_length: int) -> bool:
+        """Give an unplaced section one of `rooms`, or change nothing. One move displaces no section twice."""
         assignment = self._assignment
+        self._tried_sections |= 1 << section
         if free_rooms := assignment.free_rooms(section) & rooms:
             assignment.put(section, self._problem.best_room(section, free_rooms))
             return True
         if not chain_length:
             return False
-        staying |= 1 << section
         for room in islice(positions_in(rooms), OCCUPIED_ROOMS_TRIED):
             blockers = assignment.blockers(section, room)
-            if blockers & staying or blockers.bit_count() > chain_length:
+            if blockers & self._tried_sections or blockers.bit_count() > chain_length:
                 continue
             # The last link needs a free room. Testing that first spares most changes that would be undone.
             if chain_length == 1 and not assignment.free_rooms(blockers.bit_length() - 1):
+                self._tried_sections |= blockers
                 continue
             savepoint = assignment.savepoint()
             displaced = assignment.displace(section, room)
-            if all(self._place(each, self._acceptable_rooms[each], staying, chain_length - 1) for each in displaced):
+            if all(self._place(each, self._acceptable_rooms[each], chain_length - 1) for each in displaced):
                 return True
             assignment.rollback(savepoint)
         return False

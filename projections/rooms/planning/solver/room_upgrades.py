@@ -46,7 +46,7 @@ def improve_assignment(assignment: Assignment, fixed: Sequence[MovableAllocation
     if any(assignment.problem.department_rooms):
         move_into_department_rooms(assignment, goes_on)
         exchanges = _Exchanges(assignment, fixed)  # the moves have changed the courses' buildings
-    exchanges.changed.update(sections)
+    exchanges.changed.update(section for section in sections if not _has_best_department_room(assignment, section))
     for _ in range(PASSES_MAX):
         # Displacing others is costly to try, and rarely succeeds for a section that the last pass left in place.
         recently_moved = exchanges.changed
@@ -62,6 +62,13 @@ def improve_assignment(assignment: Assignment, fixed: Sequence[MovableAllocation
             exchanges.move_course_together(course)
         if not exchanges.changed:
             return
+
+
+def _has_best_department_room(assignment: Assignment, section: int) -> bool:
+    """Such a section can gain too little to be worth displacing others."""
+    problem = assignment.problem
+    best_rank = next(filter(None, problem.ranks[section]), 0)
+    return bool((best_rank & problem.department_rooms[section]) >> assignment.rooms[section] & 1)
 
 
 class _Course:

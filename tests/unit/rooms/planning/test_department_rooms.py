@@ -91,7 +91,7 @@ def test_occupants_make_way_in_turn():
     room_list = "Room,Seats,Equipment,Department\nA,20,,\nM,30,map,MATH\nN,30,map,\n"
     with opened_campus(room_list=room_list) as campus:
         # GEO 1 can leave M only for N, and BIO 1 can leave N only for the room that MATH 1 vacates.
-        send("MATH 1,20,Mo 8-10,\nGEO 1,20,Mo 8-10,map\nBIO 1,20,Mo 8-11,\n", header=HEADER[:-1] + ",Needs\n")
+        send("MATH 1,20,Mo 8-11,\nGEO 1,20,Mo 8-10,map\nBIO 1,20,Mo 8-10,\n", header=HEADER[:-1] + ",Needs\n")
         assert rooms(campus) == {"MATH 1": "M", "GEO 1": "N", "BIO 1": "A"}
 
 
