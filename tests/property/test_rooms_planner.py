@@ -31,6 +31,7 @@ from tests.unit.rooms.driver import Driver
 
 TERM = "2025-2"
 SEEDS = range(60)
+DEPARTMENT_ROOMS = {1: 0, 2: 0b110, 3: 0b101}
 BREAK = "2026-09-07", "2026-09-08", "Holidays"
 """Monday and Tuesday of week 2. A term with dates begins on the Tuesday of week 1."""
 
@@ -73,12 +74,13 @@ def random_section(rng):
         hours=hours,
         weeks=rng.choice((0, 0, 0, 0b001, 0b011, 0b110)),
     )
-    return Section(rng.choice((1, 1, 2)), rng.randint(1, 3), requirements, rng.random() < 0.2)
+    section = Section(rng.choice((1, 1, 2)), rng.randint(1, 3), requirements, rng.random() < 0.2)
+    return section._replace(department_rooms=DEPARTMENT_ROOMS[section.program_id])
 
 
 def ask(driver, transaction_id, section):
     """Send a section to the real state machine, and return its room or None."""
-    faculty_id, program_id, requirements, is_lab = section
+    faculty_id, program_id, requirements, is_lab, _ = section
     names = {"faculty": f"F{faculty_id}", "program_id": program_id, "program": f"P{program_id}"}
     answer = driver.reserve(
         transaction_id, int(not is_lab), int(is_lab), faculty_id=faculty_id, fit=requirements, **names

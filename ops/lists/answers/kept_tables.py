@@ -30,6 +30,7 @@ from ops.lists.request_table import find_request_table
 from ops.lists.tables.cells import value_key
 from ops.lists.tables.columns import ADDED, FACULTY, FROM, HOURS, IGNORED, SUGGESTED, cell_at
 from ops.lists.tables.table_detection import DetectedTable, find_table
+from projections.rooms.domain.department_names import is_department_title
 from projections.rooms.domain.requirements import section_name
 from projections.rooms.planning.import_ids import TransactionIds
 
@@ -87,7 +88,9 @@ def with_kept_table(
     present_roles = {roles[key].removeprefix(SUGGESTED) for key in names}
     for key in filter(suggestions.get, new_keys):
         role = suggestions[key]
-        if role not in _IDENTIFYING_ROLES:
+        if role == DETAIL and key not in table and is_department_title(names[key]):
+            is_used = False  # it would amend every booking of the list
+        elif role not in _IDENTIFYING_ROLES:
             # A new `Capacity` beside `Enrolled` must not change the size of every booking.
             repeats_role = role in present_roles and role not in _CUMULATIVE_ROLES
             was_empty = table.get(key) == ""

@@ -51,7 +51,8 @@ class _DepartmentMoves:
         return self._problem.department_rooms[section] & self._acceptable_rooms[section]
 
     def move_to_own_room(self, section: int) -> None:
-        assignment, own_rooms = self._assignment, self.own_rooms(section)
+        assignment = self._assignment
+        own_rooms = self.own_rooms(section)
         if not own_rooms or self._settled_sections >> section & 1:
             return
         if not own_rooms >> assignment.rooms[section] & 1:
