@@ -1,6 +1,7 @@
 """The numbers of students who are actually enrolled in a class's sections. They never affect allocation."""
 
 from collections.abc import Sequence
+from functools import lru_cache
 from typing import Final, TypeAlias
 
 EnrolledCounts: TypeAlias = tuple[int | None, ...]
@@ -36,6 +37,7 @@ def format_counts(counts: EnrolledCounts) -> str:
     return " ".join(_UNKNOWN if count is None else str(count) for count in counts)
 
 
+@lru_cache(maxsize=1_024)  # a term has few distinct counts
 def parse_counts(text: str) -> EnrolledCounts:
     """Reverse `format_counts`. Another program may have written the text, so an invalid count is unknown."""
     if not text:

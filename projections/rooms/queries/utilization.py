@@ -149,15 +149,15 @@ class UtilizationQuery:
             yield RoomUsage(room, None)
         counted = defaultdict[int, list[Times]](list)
         demands = seat_demands(booked_rooms, term.calendar_at(seq))
-        # A new list of rooms can free the past meetings of a released booking for others. Those go first.
+        # A new list of rooms can let others book over a released booking's past meetings. Such hours count once.
         for booked, demand in sorted(demands, key=lambda pair: bool(pair[0].booking.ended_seq)):
             booking = booked.booking
             is_shared = bool(booked.requirements.hours) or booked.times != ALWAYS
             for position in positions_in(catalog.bits[booked.position]):
                 room = catalog.rooms[position]
-                if room not in self._available:
+                if (available := self._available.get(room)) is None:
                     continue
-                times = demand.times & self._available[room]
+                times = demand.times & available
                 for other_times in counted[position] if booking.ended_seq else ():
                     if times.overlaps(other_times):
                         times -= other_times
