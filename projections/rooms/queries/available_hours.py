@@ -104,7 +104,8 @@ def listed_times(
         if change_seq <= first_seq:
             break
         earlier_days = ALWAYS - calendar.days(history.moment(change_seq).day)
-        old_rooms, new_rooms = term.catalog_at(change_seq - 1).every, term.catalog_at(change_seq).every
+        old_rooms = term.catalog_at(change_seq - 1).every
+        new_rooms = term.catalog_at(change_seq).every
         for position in positions_in(old_rooms & ~new_rooms):
             listed[position] = listed.get(position, NEVER) | earlier_days
         for position in positions_in(new_rooms & ~old_rooms):
