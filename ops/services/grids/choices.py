@@ -6,11 +6,11 @@ from fnmatch import fnmatchcase
 from itertools import batched
 from typing import Final
 
+from es.name_validation import fold_for_search
 from ops.lists.answers.meanings import NOTHING, SKIP
 from ops.services.bookings.classes import class_numbers
 from ops.services.grids.term_classes import TermClass
 from projections.rooms.directory.events import ImportAnswersSaved
-from projections.rooms.domain.name_matching import fold_for_search
 from projections.rooms.domain.origin import short_digest
 from projections.rooms.domain.requirements import parse_booking_number
 from projections.rooms.history.store import RequestHistory
