@@ -92,16 +92,18 @@ class SectionReader:
         table = self._table
         options = self._options
         times_parser = self._times_parser
+        weeks_parser = self._weeks_parser
         # A second parser keeps the notes on these rows out of the result.
         row_parser = RequestRowParser(table, options.faculties, options.faculty_id, options.details.timed_programs)
         if table.legacy_fields:
             table = table_of_older_releases(table)
             times_parser = RowTimesParser(table, options.first_day, options.duration, options.details.calendar)
+            weeks_parser = RowWeeksParser(table, options, times_parser)
         if not _has_section_in_several_rooms(sections, self._builder):  # those releases did not divide such a list
             options = replace(options, by_room=False)
         divide = partial(self._divide, options=options, notes=row_parser.notes)
         legacy_sections, _ = read_sections(
-            table, rows, times_parser, self._weeks_parser, row_parser, apart=options.apart, divide=divide
+            table, rows, times_parser, weeks_parser, row_parser, apart=options.apart, divide=divide
         )
         return with_older_release_ids(sections, legacy_sections, self._builder)
 
