@@ -29,7 +29,7 @@ _PROBLEMS: Final = {
     ObstacleCause.EDITED: "these classes have a moved or cancelled meeting on one of the dates; restore it first",
     ObstacleCause.RANGE: "these classes run on only one of the dates; release them first, then book them again",
     ObstacleCause.CHANGED: (
-        "these classes have other hours, rooms, instructors or enrollments on the two dates; undo that change first"
+        "these classes change hours, rooms, instructors or enrollments between or near the dates; undo that first"
     ),
 }
 

@@ -9,7 +9,7 @@ from datetime import date, timedelta
 from enum import StrEnum
 from functools import lru_cache, partial
 from itertools import chain
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from projections.rooms.domain.dated_times import whole_day_span
 from projections.rooms.domain.effects import BookingState
@@ -20,6 +20,9 @@ from projections.rooms.domain.predecessors import only_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.series import Series
 from projections.rooms.domain.term_calendar import TermCalendar
+
+_FORWARD: Final = timedelta(days=1)
+_BACKWARD: Final = -_FORWARD
 
 
 class ObstacleCause(StrEnum):
@@ -121,7 +124,7 @@ def _find_obstacle_in_schedule(times: Requirements, old: TermCalendar, new: Term
             )
             if has_hours or has_hours_nearby:
                 return ExchangeObstacle(ObstacleCause.RANGE, next(filter(is_in_range, redated)))
-        if _is_out_of_place(regular_hours, redated, old):
+        if _is_out_of_place(regular_hours, redated, old, new):
             return ExchangeObstacle(ObstacleCause.CHANGED, redated.old)
     return None
 
@@ -138,55 +141,107 @@ def _find_obstacle_in_values(booking: BookingState, old: TermCalendar, new: Term
     requirements = booking.requirements
     meetings = spans_of(requirements.times)
     all_times = Times.of(requirements.times)
-    properties: list[dict[int, Times] | dict[str, Times]] = []
-    if any(placement.times != all_times for placement in booking.placements):
-        properties.append({placement.room: placement.times for placement in booking.placements})
-    if any(times != ALWAYS for times in instructor_times(requirements).values()):
-        properties.append(instructor_times(requirements))
+    times_by_instructor = instructor_times(requirements)
 
-    def holders_on(times_by_holder: dict[int, Times] | dict[str, Times], day: date) -> Hashable | None:
+    def rooms_on(day: date) -> Hashable | None:
         if not _hours_on(meetings, old, day):
             return None
         on_day = all_times & old.days(day, day)
-        return tuple(holder for holder, times in times_by_holder.items() if times.overlaps(on_day))
+        return tuple(placement.room for placement in booking.placements if placement.times.overlaps(on_day))
 
+    def instructors_on(day: date) -> Hashable | None:
+        on_day = old.days(day, day)
+        # A change of instructors is also stored for the weekdays without meetings, which show when it begins.
+        if any(start // SLOTS_A_DAY == old.stored_weekday(day) for start, _, _ in meetings):
+            on_day &= all_times
+        if not on_day:
+            return None
+        return tuple(account for account, times in times_by_instructor.items() if times.overlaps(on_day))
+
+    properties = []
+    if any(placement.times != all_times for placement in booking.placements):
+        properties.append(rooms_on)
+    if any(times != ALWAYS for times in times_by_instructor.values()):
+        properties.append(instructors_on)
     for redated in redated_days(old, new):
         if not _hours_on(meetings, old, redated.old):
             continue
         has_other_seats = requirements.seats_on(redated.old) != requirements.seats_on(redated.new)
-        if has_other_seats or any(_is_out_of_place(partial(holders_on, each), redated, old) for each in properties):
+        if has_other_seats or any(_is_out_of_place(each, redated, old, new) for each in properties):
             return ExchangeObstacle(ObstacleCause.CHANGED, redated.old)
     return None
 
 
-def _is_out_of_place(value_on: _ValueOnDay, redated: RedatedDay, calendar: TermCalendar) -> bool:
-    """Return whether a stored day's value differs from that of the same weekday around its new date.
-
-    The day from which a change applies is not stored. If the value changes in that very week, only the other weekdays
-    can show whether it does so between the old and the new date.
-    """
+def _is_out_of_place(value_on: _ValueOnDay, redated: RedatedDay, old: TermCalendar, new: TermCalendar) -> bool:
+    """Return whether a stored day's value may differ from the one that the series should have on its new date."""
     value = value_on(redated.old)
     if value is None:
         return False
-    earlier_days, later_days = _dates_around(redated, calendar)
-    earlier = _first_value(value_on, earlier_days, calendar)
-    later = _first_value(value_on, later_days, calendar)
-    if earlier is None or later is None or earlier == later:
-        known_value = later if earlier is None else earlier
-        return known_value not in (None, value)
-    if value not in (earlier, later):
+    nearby_values = {_first_value(value_on, days, old) for days in _dates_around(redated, old)} - {None}
+    if nearby_values and value not in nearby_values:
         return True
-    # Look from the new date towards the weeks that have this value, for a day that does not have it yet, or any more.
-    step = timedelta(days=-1 if value == earlier else 1)
-    for offset in range(len(DAYS)):
-        day = redated.new + offset * step
-        if day == redated.old:
-            break
-        days = day, day + len(DAYS) * step
-        values = [value_on(each) for each in days if not calendar.is_exchanged(each)]
-        if None not in values and len(set(values)) > 1:
+    if old.break_on(redated.new) or new.break_on(redated.new):  # a meeting only returns to its holiday, or rests there
+        return False
+    earlier = _nearest_of_weekday(value_on, redated, old, _BACKWARD)
+    later = _nearest_of_weekday(value_on, redated, old, _FORWARD)
+    # The day from which a change applies is not stored. If the weekday changes around the new date, another weekday
+    # must prove on which side of that date it does.
+    if later is not None and value_on(later) != value:
+        return not _changes_beyond(value_on, redated.new, later, old)
+    if earlier is not None and value_on(earlier) != value:
+        return not _changes_beyond(value_on, redated.new, earlier, old)
+    # A change that reached no meeting of this weekday may still include the new date.
+    return bool(value) and any(_borders_on_exception(value_on, redated, old, step) for step in (_BACKWARD, _FORWARD))
+
+
+def _nearest_of_weekday(
+    value_on: _ValueOnDay, redated: RedatedDay, calendar: TermCalendar, step: timedelta
+) -> date | None:
+    """Return the nearest date on one side of the new one that has the stored day's weekday, and a value."""
+    earlier_days, later_days = _dates_around(redated, calendar)
+    days = later_days if step == _FORWARD else earlier_days
+    days = [day for day in days if not calendar.break_on(day)]
+    if (redated.old > redated.new) == (step == _FORWARD):
+        days = sorted((*days, redated.old), reverse=step == _BACKWARD)
+    return next((day for day in days if value_on(day) is not None), None)
+
+
+def _changes_beyond(value_on: _ValueOnDay, start: date, end: date, calendar: TermCalendar) -> bool:
+    """Return whether a day from `start` towards `end` shows that a change lies still further in that direction."""
+    step = _FORWARD if end > start else _BACKWARD
+    for offset in range(abs((end - start).days)):
+        day = start + offset * step
+        if (value := value_on(day)) is None:
+            continue
+        behind = _adjacent_value(value_on, day, calendar, -step)
+        ahead = _adjacent_value(value_on, day, calendar, step)
+        if behind not in (None, value):
+            return False
+        if ahead not in (None, value):
             return True
     return False
+
+
+def _borders_on_exception(value_on: _ValueOnDay, redated: RedatedDay, calendar: TermCalendar, step: timedelta) -> bool:
+    """Return whether the nearest meeting on one side of the new date is unlike those a week before and after it."""
+    for offset in range(len(DAYS)):
+        day = redated.new + offset * step
+        if offset and calendar.stored_weekday(day) == calendar.stored_weekday(redated.old):
+            break
+        if day not in calendar or calendar.break_on(day) or (value := value_on(day)) is None:
+            continue
+        usual_values = {_adjacent_value(value_on, day, calendar, each) for each in (_BACKWARD, _FORWARD)} - {None}
+        if usual_values and value not in usual_values:
+            return True
+        if value:
+            break
+    return False
+
+
+def _adjacent_value(value_on: _ValueOnDay, day: date, calendar: TermCalendar, step: timedelta) -> Hashable | None:
+    """Return the nearest value that the classes of a date's weekday have before or after it."""
+    earlier_days, later_days = _dates_around(RedatedDay(day, day), calendar)
+    return _first_value(value_on, later_days if step == _FORWARD else earlier_days, calendar)
 
 
 def _first_value(value_on: _ValueOnDay, days: Iterable[date], calendar: TermCalendar) -> Hashable | None:

@@ -16,8 +16,10 @@ from projections.rooms.commands import (
 )
 from projections.rooms.decisions.term_dates import changed_calendar
 from projections.rooms.directory.format_levels import SIXTH_LEVEL
+from projections.rooms.domain.instructors import instructors_of
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.event_encoding import event_of, with_moment
 from projections.rooms.events import TermDated
 from projections.rooms.planning.correction_preview import preview_change
@@ -150,6 +152,56 @@ def test_change_from_the_following_week_does_not_prevent_an_exchange():
     assert date.fromisoformat(TUESDAY) in campus.days_in("Algebra", "A-1")
 
 
+CHANGES = {
+    "hours": lambda campus, *days: amend(campus, *days, hours=at("MO 12:00-14:00")),
+    "room": move,
+    "instructor": lambda campus, *days: amend(campus, *days, accounts=("eva@example.edu",)),
+}
+
+
+def values_on(campus, day):
+    [booking] = campus.history.bookings_with_id("Algebra")
+    day = date.fromisoformat(day)
+    return [
+        (room, start, instructors_of(booking.requirements, Occurrence(day, start, end), booking.calendar))
+        for room, start, end in booking.meetings_on(day)
+    ]
+
+
+@pytest.mark.parametrize("change", CHANGES)
+@pytest.mark.parametrize(
+    ("hours", "last", "target", "days"),
+    [
+        ((MONDAYS,), "", TUESDAY, (TUESDAY,)),
+        ((MONDAYS,), "", "2026-10-17", ("2026-10-15",)),
+        ((MONDAYS,), "", "2026-10-10", ("2026-10-11",)),
+        (MO_WE, "", "2026-10-17", ("2026-10-15",)),
+        (MO_WE, "2026-10-16", TUESDAY, (TUESDAY,)),
+        (MO_WE, "", TUESDAY, (TUESDAY, "2026-10-19")),
+    ],
+)
+def test_exchange_after_a_change_is_refused_or_equals_an_exchange_before_it(hours, last, target, days, change):
+    early, late = exchanged_campus(target), FallCampus(40, 40, 40)
+    for campus in (early, late):
+        campus.book("Algebra", *hours, last=last)
+        if (change, last) == ("hours", "2026-10-16"):  # Wednesday's meeting must remain
+            amend(campus, *days, hours=at("MO 12:00-14:00", "WE 12:00-14:00"))
+        else:
+            CHANGES[change](campus, *days)
+    result = late.do(exchange_command(target))
+    if isinstance(result, TermChangeResult):
+        assert values_on(late, target) == values_on(early, target)
+    else:
+        assert result.reason.values["cause"] == "changed"
+
+
+def test_new_instructor_from_the_day_after_does_not_prevent_an_exchange():
+    campus = FallCampus(40)
+    campus.book("Algebra", MONDAYS)
+    amend(campus, "2026-10-14", accounts=("eva@example.edu",))
+    assert isinstance(campus.do(exchange_command(TUESDAY)), TermChangeResult)
+
+
 def hold_talk(campus):
     campus.reserve("Talk", 1, 0, fit=Requirements(dates=((TUESDAY, 600, 660),)))
 
@@ -182,6 +234,7 @@ OTHER_OBSTACLES = [
     (TUESDAY, lambda campus: move(campus, HOLIDAY, HOLIDAY), "changed", HOLIDAY),
     (TUESDAY, lambda campus: amend(campus, TUESDAY, seats=35), "changed", HOLIDAY),
     ("2026-10-17", lambda campus: move(campus, "2026-10-14"), "changed", HOLIDAY),
+    (TUESDAY, lambda campus: move(campus, TUESDAY, "2026-10-16"), "changed", HOLIDAY),
     (SATURDAY, lambda campus: move(campus, "2026-11-02"), "changed", HOLIDAY),
     (SATURDAY, lambda campus: amend(campus, "2026-11-02", hours=at("MO 12:00-14:00")), "changed", HOLIDAY),
     (SATURDAY, lambda campus: amend(campus, "2026-11-02", accounts=("eva@example.edu",)), "changed", HOLIDAY),
