@@ -366,7 +366,12 @@ class RoomsChecker:
     def _set_dates(self, term: CheckedTerm, record: events.TermDated, stamp: Stamp | None) -> None:
         dated = self._dated_occupancy(term)
         old = dated.calendar
+        # Older releases let two terms use a room at once, but none of them could exchange days.
+        has_exchanges = bool(record.exchanges or (old and old.partners))
+        checks_other_terms = has_exchanges and not self.collisions()
         dated.set_dates(record, stamp.day if stamp else "", keeps_dates=self._has_dated_events)
+        for collision in self.collisions() if checks_other_terms else ():
+            self._report_violation("double-grant", collision)
         new = dated.calendar
         term.reinstatable.clear()
         keeps_numbering = old and new and (old.week_one, old.partners) == (new.week_one, new.partners)
