@@ -257,9 +257,11 @@ def _build_calendar_section(booking: Booking, notices: Iterable[MeetingNotice] =
     versions = []
     term_stamp = build_stamp(0, steps[0].ts_us)
     for sequence, step in enumerate(steps):
-        if step.kind in ("TermDated", "TermRelisted"):
+        is_term_change = step.kind in ("TermDated", "TermRelisted")
+        if is_term_change:
             term_stamp = build_stamp(sequence, step.ts_us)
-        else:
+        # A denied class keeps its dates through an exchange of days, so its stored times change.
+        if not is_term_change or step.after.hours != step.before.hours:
             versions.append(build_section_version(step.after, build_stamp(sequence, step.ts_us)))
     if (closed_seq := booking.term.closed_seq) is not None and (dropped_times := booking.at(closed_seq).dropped_times):
         stamp = build_stamp(len(steps), booking.history.ts_us(closed_seq))

@@ -13,6 +13,7 @@ from projections.rooms.domain.moment import meetings_after
 from projections.rooms.domain.origin import Origin, question_texts, without_counts
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.placements import Placements, selection_of
+from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import (
     ANY,
     EVENTS_PROGRAM,
@@ -21,7 +22,7 @@ from projections.rooms.domain.requirements import (
     section_name,
     shown_program,
 )
-from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
 from projections.rooms.domain.term_rules import REQUESTER_ROLE, Rejection
 from projections.rooms.history.columns import CLOSED, CONFIRMED, DENIED, HELD, RELEASED, RESULTS, RequestColumns
 from projections.rooms.history.records import MoveRecord, RequestParameters, TermRoomHistory
@@ -146,7 +147,24 @@ class Booking:
     def parameters(self) -> RequestParameters:
         if self._parameters is None:
             self._parameters = self.history.parameters_at(self.row, self._version_seq)
+            if RESULTS[self.history.result[self.row]] == DENIED:
+                self._parameters = self._with_later_exchanges(self._parameters)
         return self._parameters
+
+    def _with_later_exchanges(self, parameters: RequestParameters) -> RequestParameters:
+        """Keep a denied request on the dates that it asked for. It has no room, so it does not prevent an exchange."""
+        requirements = parameters.fit
+        calendar = self.calendar
+        # The stated dates do not describe a series that was edited.
+        if requirements is None or calendar is None or requirements.series or requirements.cancelled:
+            return parameters
+        former_calendar = self.term.calendar_at(self.number)
+        if calendar.exchanges == (former_calendar.exchanges if former_calendar else ()):
+            return parameters
+        try:
+            return parameters._replace(fit=resolve_dates(requirements, calendar))
+        except InvalidDates:  # the term no longer has those dates
+            return parameters
 
     @property
     def requirements(self) -> Requirements:

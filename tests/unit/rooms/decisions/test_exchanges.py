@@ -18,6 +18,7 @@ from projections.rooms.decisions.term_dates import changed_calendar
 from projections.rooms.directory.format_levels import SIXTH_LEVEL
 from projections.rooms.domain.instructors import instructors_of
 from projections.rooms.domain.meeting_times import parse_meeting_times
+from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.event_encoding import event_of, with_moment
@@ -285,14 +286,38 @@ def test_undo_does_not_return_a_booking_to_an_exchanged_day():
         campus.undo()
 
 
-def test_exchange_must_not_collide_with_an_overlapping_term():
+def campus_with_overlapping_term():
     campus = FallCampus(40)
     campus.book("Algebra", MONDAYS)
     campus.do(OpenTerm("open", "short", campus.machine.settings.catalog.rooms, ANA))
     campus.do(SetTermDates("short", "short", ANA, "2026-10-04", "2026-10-30"))
     campus.allocate("Botany", 1, 0, term="short", fit=Requirements(hours=at(TUESDAYS)))
-    reason = campus.do(exchange_command(TUESDAY)).reason
+    return campus
+
+
+def test_exchange_must_not_collide_with_an_overlapping_term():
+    reason = campus_with_overlapping_term().do(exchange_command(TUESDAY)).reason
     assert (reason.code, reason.values["date"], reason.values["term"]) == ("DATES_CONFLICT", TUESDAY, "short")
+
+
+def test_audit_reports_a_double_booking_that_only_the_exchange_creates():
+    campus = campus_with_overlapping_term()
+    assert check_rooms(campus.batches) == []
+    event = event_of(TermDated.of(1, changed_calendar(FALL, exchange_command(TUESDAY))), ANA, "forged")
+    campus.commit("rooms", with_moment(event, campus.machine.moment_at(campus.now_us)))
+    [violation] = check_rooms(campus.batches)
+    assert "A-1" in str(violation)
+
+
+@pytest.mark.parametrize(
+    "fields", [{"dates": ((TUESDAY, 480, 600),)}, {"hours": parse_meeting_times([TUESDAYS]), "weeks": 1 << 6}]
+)
+def test_denied_request_keeps_its_date(fields):
+    campus = FallCampus(40)
+    campus.reserve("Exam", 2, 0, term=TERM, fit=Requirements(**fields))
+    assert isinstance(campus.do(exchange_command(TUESDAY)), TermChangeResult)
+    [denied] = campus.history.bookings_with_id("Exam")
+    assert [str(each.day) for each in denied.dated_times(Times.of(denied.hours)).occurrences()] == [TUESDAY]
 
 
 def test_past_day_can_be_exchanged_without_bookings():
