@@ -34,6 +34,7 @@ from ops.log.log_source import LogSource
 from ops.log.reader import limit_batches
 from projections.rooms.commands import UNAVAILABLE
 from tests.laws.memory_server import MemoryConnection
+from tests.naive_calendar import naive_calendar
 from tests.unit.rooms.driver import Driver, fold
 
 TERM, FIRST_DAY, LAST_DAY, OPENING_TIME = "T", date(2035, 9, 3), date(2035, 10, 12), "2035-08-20 09:00"
@@ -93,6 +94,27 @@ class Campus:
         self.driver.set_log_time(self.now)
         self.driver.expire()
         return self
+
+    @property
+    def calendar(self):
+        return self.calendar_of(TERM)
+
+    def calendar_of(self, term):
+        history = self.history
+        return naive_calendar(history.terms[term].calendar_at(history.seq))
+
+    def dates_command(self, holidays, exchanges, term=TERM):
+        """Return the command that gives a term these single holidays, with the dates on which their classes meet."""
+        calendar = self.calendar_of(term)
+        old = {(day, calendar.exchanges.get(day)) for day in calendar.holidays}
+        new = {(day, exchanges.get(day)) for day in holidays}
+        words = ["term", "dates", term]
+        for day, _ in sorted(old - new):
+            words += "--drop-pause", day
+        for day, target in sorted(new - old or new):
+            words += "--pause", f"{day} Holiday"
+            words += ("--exchange", day, target) if target else ()
+        return tuple(words)
 
     @property
     def history(self):

@@ -11,10 +11,10 @@ from io import StringIO
 from itertools import product
 from typing import NamedTuple
 
-from tests.laws.campus import FIRST_DAY
+from tests.laws.campus import FIRST_DAY, Campus
 from tests.laws.timetable import DETAILS, PEOPLE, ROOM, SIZE, TIME, section_of
 
-WEEKDAYS, WEEK_COUNT = ("Mo", "Tu", "We", "Th", "Fr"), 6
+WEEKDAYS, WEEK_COUNT = ("Mo", "Tu", "We", "Th", "Fr", "Sa", "Su"), 6
 RANGE, SINGLE_DATES, MIXED = "a range", "single dates", "a range and single dates"
 ASPECTS_OF_COLUMN = {
     "Hours": (TIME, ROOM, PEOPLE, SIZE), "Weeks": (TIME, ROOM, PEOPLE, SIZE), "Date": (TIME, ROOM, PEOPLE, SIZE),
@@ -25,30 +25,45 @@ ASPECTS_OF_COLUMN = {
 }  # fmt: skip
 
 
-@cache
-def times_of(hours, weeks=""):
+def times_of(hours, weeks="", calendar=None):
     """Return the day, start and end of each meeting at hours such as `Mo We 8-10`, in weeks such as `1-3`."""
+    numbers = list(map(int, weeks.split("-"))) if weeks else [1, WEEK_COUNT]
+    first = FIRST_DAY + timedelta(weeks=numbers[0] - 1)
+    last = FIRST_DAY + timedelta(weeks=numbers[-1], days=-1)
+    return _times_between(calendar or Campus.current.calendar, hours, first, last)
+
+
+@cache
+def _times_between(calendar, hours, first, last):
     *days, clock = hours.split()
     parts = (text.partition(":") for text in clock.split("-"))
     start, end = (int(hour) * 60 + int(minute or 0) for hour, _, minute in parts)
     if days[0] not in WEEKDAYS:
         return frozenset([(date.fromisoformat(days[0]), start, end)])
-    numbers = list(map(int, weeks.split("-"))) if weeks else [1, WEEK_COUNT]
-    mondays = [FIRST_DAY + timedelta(weeks=week - 1) for week in range(numbers[0], min(numbers[-1], WEEK_COUNT) + 1)]
-    return frozenset((monday + timedelta(WEEKDAYS.index(day)), start, end) for monday in mondays for day in days)
+    weekdays = [WEEKDAYS.index(day) for day in days]
+    return frozenset((day, start, end) for day in calendar.days_of_row(weekdays, first, last))
+
+
+def weekly_hours_of(day, clock):
+    """Return the weekly hours that include a date's meeting."""
+    return f"{WEEKDAYS[Campus.current.calendar.weekday_on(day)]} {clock}"
 
 
 def times_of_row(row):
-    times = times_of(f"{row.get('Date', '')} {row['Hours']}", row.get("Weeks", ""))
     if not row.get("Dates"):
-        return times
-    ranges = [text.split("..") for text in row["Dates"].split()]
-    return {time for time in times for ends in ranges if ends[0] <= str(time[0]) <= ends[-1]}
+        return times_of(f"{row.get('Date', '')} {row['Hours']}", row.get("Weeks", ""))
+    times = set()
+    for text in row["Dates"].split():
+        if ".." in text:
+            times |= _times_between(Campus.current.calendar, row["Hours"], *map(date.fromisoformat, text.split("..")))
+        else:
+            times |= times_of(f"{text} {row['Hours'].split()[-1]}")
+    return times
 
 
 def with_dates(row, spelling, omitted_days=(), first_day=date.min):
     """Return a weekly row with dates instead of weeks, from `first_day` on. A range cannot omit days."""
-    days = sorted(day for day, _, _ in times_of_row(row) if day >= first_day)
+    days = sorted(day for day, _, _ in times_of_row(row | {"Dates": ""}) if day >= first_day)
     range_length = {RANGE: len(days), SINGLE_DATES: 0, MIXED: len(days) * 2 // 3}[spelling]
     texts = [f"{days[0]}..{days[range_length - 1]}"] if range_length else []
     texts += [str(day) for day in days[range_length:] if day not in omitted_days]

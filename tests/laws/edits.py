@@ -160,7 +160,8 @@ def _stated_value(row, aspect):
 def _is_week_as_listed(change, fact):
     """A week or a weekday that a list drops does not count, because its cancellations apply again if it returns."""
     rows = change.sent_list.sections.get(fact.section, [])
-    if all(day.weekday() != fact.value[0].weekday() for day, _, _ in change.wanted_times(rows)):
+    weekday_on = change.story.calendar.weekday_on
+    if all(weekday_on(day) != weekday_on(fact.value[0]) for day, _, _ in change.wanted_times(rows)):
         return False
     wanted = {time for time in change.wanted_times(rows) if week_of(time[0]) == fact.week}
     booked = {each.time for each in change.coming(change.after, fact.section) if week_of(each.day) == fact.week}

@@ -10,14 +10,16 @@ from tests.laws.campus import ID_SOURCE, OPENING_TIME, ROOM_LIST, SETTINGS, SETU
 from tests.laws.check_law import stops_are_needed
 from tests.laws.exceptions import EXCEPTIONS
 from tests.laws.exceptions.case import Case
+from tests.laws.exchange_law import exchange_moves_only_weekly_meetings
 from tests.laws.generator import Generator
 from tests.laws.laws import LAWS
 from tests.laws.sampled_laws import SAMPLED_LAWS
 from tests.laws.story import Change, Story
 from tests.laws.use_cases import NoSuchMeeting
 
-ALL_LAWS = LAWS | {"check": stops_are_needed} | SAMPLED_LAWS
+ALL_LAWS = {"exchange": exchange_moves_only_weekly_meetings} | LAWS | {"check": stops_are_needed} | SAMPLED_LAWS
 SAMPLED_SHARE = 0.3
+ON_EXCHANGED_DAY = "changes a meeting on an exchanged day"
 PROGRESS_LAWS = "effect", "conflict", "last_list"
 """The laws that demand that a section follows its rows."""
 
@@ -123,6 +125,9 @@ class History:
             return
         self.tried[change.kind] += 1
         self.accepted[change.kind] += bool(change.events)
+        if change.kind != "exchange_days":
+            changed_days = {each.day for each in change.differences}
+            self.accepted[ON_EXCHANGED_DAY] += not changed_days.isdisjoint(self.story.calendar.exchanged_days)
         self.story.record(change)
 
     def _judge(self, law, case):

@@ -416,7 +416,8 @@ def seats_are_kept(change):
     old, by_booking = {}, {}
     for each in (*change.story.cancelled, *change.before):
         shortage = each.size - each.seats if each.rooms else math.inf  # without a room, it has no seat to lose
-        old[each.section, each.time] = max(shortage, old.get((each.section, each.time), 0))
+        for time in (each.time, change.time_after_exchange(each)):
+            old[each.section, time] = max(shortage, old.get((each.section, time), 0))
     for each in change.coming(change.after):
         if each.size - each.seats > old.get((each.section, each.time), 0):
             by_booking.setdefault(each.number, []).append(each)

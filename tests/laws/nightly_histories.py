@@ -39,6 +39,7 @@ class NightlyHistory:
 
     def _send(self, sent):
         self._campus.connect(f"{sent.day} 05:00")
+        self._announce(dict(sent.exchanges), sent)
         if sent.is_json:
             outcome = make_call("import_rows", "", sent.json_rows, sent.releases_missing, sent.name)
         else:
@@ -49,7 +50,14 @@ class NightlyHistory:
         before = [each for each in self._booked if each.slot.day >= sent.day]
         older_bookings = frozenset(self._kind_of_booking)
         self._booked = list(self._read_coming_meetings(sent))
-        return Import(sent, list(self._latest.values()), before, self._booked, older_bookings)
+        return Import(sent, list(self._latest.values()), before, self._booked, older_bookings, self._campus.calendar)
+
+    def _announce(self, exchanges, sent):
+        """Enter the announced exchanges. The lists are sent even if that is refused, and each night tries again."""
+        if exchanges != self._campus.calendar.exchanges:
+            outcome = run_command(*self._campus.dates_command(exchanges, exchanges))
+            assert outcome.status in (0, 1), outcome
+            self._booked = list(self._read_coming_meetings(sent))
 
     def _read_coming_meetings(self, sent):
         for meeting in read_timetable(self._campus.history):
@@ -87,6 +95,7 @@ class NightlyHistory:
             if sent.is_json:
                 command = f"JSON rows{', releasing what is missing' * sent.releases_missing}"
             heading = f"{sent.day:%a %F} (week {week_of(sent.day)}), {sent.kind}: {command}"
+            heading += "".join(f"\nThe classes of {holiday} meet on {day}." for holiday, day in sent.exchanges)
             result = _describe_outcome(self.outcomes[index]) if index < len(self.outcomes) else "a crash"
             parts.append(f"{heading}\n{sent.text}-> {result}")
         return "\n\n".join(parts)

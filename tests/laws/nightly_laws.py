@@ -7,6 +7,7 @@ from collections import Counter
 from typing import NamedTuple
 
 from tests.laws.nightly_lists import NightlyList, Slot
+from tests.naive_calendar import NaiveCalendar
 
 
 class BookedMeeting(NamedTuple):
@@ -31,6 +32,7 @@ class Import(NamedTuple):
     before: list[BookedMeeting]
     after: list[BookedMeeting]
     older_bookings: frozenset[int]
+    calendar: NaiveCalendar
 
 
 def other_list_is_untouched(run):
@@ -49,7 +51,7 @@ def listed_meetings_have_rooms(run):
     """An exam in a meeting of its class may share the class's room."""
     booked = {(each.course, each.slot) for each in run.after}
     for listed in run.latest:
-        for course, slot in sorted(listed.meetings - booked):
+        for course, slot in sorted(listed.meetings_in(run.calendar) - booked):
             if slot.day >= run.sent.day:
                 yield f"{course} on {slot} is in the list of {listed.kind}, but has no room"
 
@@ -65,7 +67,7 @@ def nothing_is_booked_twice(run):
 def no_room_is_idle(run):
     """A course that it lacks stays without `--release-missing`."""
     sent = run.sent
-    listed = {meeting for each in run.latest for meeting in each.meetings}
+    listed = {meeting for each in run.latest for meeting in each.meetings_in(run.calendar)}
     unlisted = [each for each in run.after if each.kind == sent.kind and (each.course, each.slot) not in listed]
     for meeting in unlisted:
         if sent.releases_missing or (meeting.course in sent.courses and not _is_absent_part(run, meeting)):

@@ -12,7 +12,9 @@ from typing import NamedTuple
 
 from tests.laws.campus import FIRST_DAY
 from tests.laws.course_list import WEEKDAYS
+from tests.laws.exchange_generator import draw_exchange
 from tests.laws.timetable import week_of
+from tests.naive_calendar import NaiveCalendar
 
 WEEK_COUNT = 14
 NEW_EXAM_WEEKS_MAX, EXAM_WEEKS_MAX = 3, 6
@@ -63,6 +65,18 @@ class Entry(NamedTuple):
         weekdays = sorted({slot.day.weekday() for slot in self.slots})
         return f"{' '.join(WEEKDAYS[each] for each in weekdays)} {self.slots[0].start}-{self.slots[0].end}"
 
+    def slots_in(self, form, calendar):
+        """Return the meetings that the entry states in a form. A weekly row or a range follows the calendar."""
+        if form == DATES:
+            return self.slots
+        first, last = self.slots[0].day, self.slots[-1].day
+        if form == WEEKLY:
+            first, last = day_in(week_of(first)), day_in(week_of(last), 6)
+        days = calendar.days_of_row({slot.day.weekday() for slot in self.slots}, first, last)
+        # A row that lies wholly in a holiday asks for that day.
+        days = [day for day in days if day not in calendar.holidays] or days
+        return tuple(Slot(day, self.slots[0].hour) for day in days)
+
     def csv_lines(self, form):
         first, last = self.slots[0].day, self.slots[-1].day
         if form == WEEKLY:
@@ -85,7 +99,10 @@ class Entry(NamedTuple):
 
 
 class NightlyList(NamedTuple):
-    """A list as it is sent before the first meeting of `day`."""
+    """A list as it is sent before the first meeting of `day`.
+
+    `exchanges` are the holidays that have been announced by then, each with the date on which its classes meet.
+    """
 
     kind: str
     form: str
@@ -93,6 +110,7 @@ class NightlyList(NamedTuple):
     releases_missing: bool = False
     day: date = FIRST_DAY
     entries: tuple[Entry, ...] = ()
+    exchanges: tuple[tuple[date, date], ...] = ()
 
     @property
     def name(self):
@@ -111,9 +129,8 @@ class NightlyList(NamedTuple):
             lines += [line for entry in self.entries for line in entry.csv_lines(self.form)]
         return "\n".join(lines) + "\n"
 
-    @property
-    def meetings(self):
-        return {(entry.course, slot) for entry in self.entries for slot in entry.slots}
+    def meetings_in(self, calendar):
+        return {(entry.course, slot) for entry in self.entries for slot in entry.slots_in(self.form, calendar)}
 
     @property
     def courses(self):
@@ -156,12 +173,17 @@ class NightlyGenerator:
             EXAMS: random.random() < 0.5,
         }
         self.release_share = random.choice((0, 0.5, 1, 1))
+        # With their own random numbers, exchanges leave the courses of a seed as they are.
+        self._exchange_random = Random(f"exchanges {seed}")
+        self._exchange_share = self._exchange_random.choice((0, 0.25))
+        self.exchanges = ()
 
     def draw_lists(self):
         nights = self._draw_nights()
         first_exam_night = self.random.choice((nights[0], self.random.choice(nights)))
         lists = []
         for self.today in nights:
+            self._change_exchanges()
             for course in self.courses:
                 if self.today != nights[0] and self.random.random() < 0.2:
                     self._change_class(course)
@@ -171,6 +193,17 @@ class NightlyGenerator:
             self.random.shuffle(tonight)
             lists += [each for each in tonight if each.entries]
         return lists
+
+    def _change_exchanges(self):
+        """Announce, move or withdraw the term's exchange, as long as both its dates are still to come."""
+        random = self._exchange_random
+        share = self._exchange_share * (1 if self.exchanges else 2)
+        mondays = [day_in(week) for week in range(max(week_of(self.today), 1) + 2, WEEK_COUNT)]
+        has_begun = any(min(days) <= self.today for days in self.exchanges)
+        if random.random() >= share or has_begun or not mondays:
+            return
+        exchange = draw_exchange(random, mondays, day_in(WEEK_COUNT - 1, 5))
+        self.exchanges = () if self.exchanges and random.random() < 0.5 else (exchange,)
 
     def _draw_nights(self):
         half = WEEK_COUNT // 2
@@ -185,7 +218,7 @@ class NightlyGenerator:
         return Course(name, random.choice(SIZES), weekdays, random.choice(CLASS_HOURS), *weeks)
 
     def _draw_weekdays(self, count):
-        return sorted(self.random.sample(range(len(WEEKDAYS)), count))
+        return sorted(self.random.sample(range(5), count))
 
     def _coming(self, slots):
         return [slot for slot in slots if slot.day >= self.today]
@@ -261,6 +294,8 @@ class NightlyGenerator:
         for course in self.courses:
             if empty_list.kind == CLASSES:
                 size, slots = course.size, course.meetings
+                if empty_list.form == DATES and slots:
+                    slots = Entry(course.name, size, tuple(slots)).slots_in(WEEKLY, self._announced_calendar())
             else:
                 size, slots = course.exam_size, sorted(course.exams)
             if self.omits_past[empty_list.kind]:
@@ -268,4 +303,9 @@ class NightlyGenerator:
             if slots:
                 entries.append(Entry(course.name, size, tuple(slots)))
         releases_missing = self.random.random() < self.release_share
-        return empty_list._replace(day=self.today, entries=tuple(entries), releases_missing=releases_missing)
+        return empty_list._replace(
+            day=self.today, entries=tuple(entries), releases_missing=releases_missing, exchanges=self.exchanges
+        )
+
+    def _announced_calendar(self):
+        return NaiveCalendar(FIRST_DAY, day_in(WEEK_COUNT, 4), dict(self.exchanges), self.exchanges)

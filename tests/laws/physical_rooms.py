@@ -14,9 +14,13 @@ from random import Random
 
 from projections.rooms.history.columns import DENIED
 from tests.laws.campus import ID_SOURCE, TERM, run_command
+from tests.laws.course_list import WEEKDAYS
+from tests.naive_calendar import meetings_of
 
 MONDAYS = [date(2035, 9, 3) + timedelta(weeks=week) for week in range(8)]
 TERMS = {TERM: MONDAYS[:3], "U": MONDAYS[5:]}
+EXCHANGE_OFFSETS = 1, 1, -4, 11
+"""The days from a Monday to its classes. They never meet on a weekend, which the closures here may leave out."""
 HOURS = 8, 10
 PROBE_HOUR = 14
 """No class meets then, so only a closure can keep a room from being booked."""
@@ -58,6 +62,10 @@ def friday_after(monday):
     return monday + timedelta(days=4)
 
 
+def monday_of(day):
+    return day - timedelta(day.weekday())
+
+
 def term_on(day):
     return "U" if day >= TERMS["U"][0] else TERM
 
@@ -73,28 +81,66 @@ class RoomHistory:
         self.undoable = []
         """The event of each change that can be undone, and the function that tells the model of its undo."""
         self.meetings, self.terms_of_bookings = {}, {}
+        self._classes = set()
         self.script, self.accepted = [], Counter()
+        # With their own random numbers, exchanges leave the other half of the histories as they are.
+        self._exchange_random = Random(f"exchanges {seed}")
+        self._has_exchanges = self._exchange_random.random() < 0.5
         ID_SOURCE.seed(seed)
 
     def play(self, steps):
         for term, mondays in TERMS.items():
             assert self._send_rooms(term, dict(zip(self.room_named, SEATS, strict=True)))
-            assert self._run("term", "dates", term, mondays[0], friday_after(mondays[-1]))
+            begins_on_sunday = self._has_exchanges and term == "U"
+            first = mondays[0] - timedelta(begins_on_sunday)
+            assert self._run("term", "dates", term, first, friday_after(mondays[-1]))
         self.campus.connect(f"{MONDAYS[0]} 07:00")
-        for name in ["book_class"] * 3 + self.random.choices(list(WEIGHTS), WEIGHTS.values(), k=steps):
+        names = ["book_class"] * 3 + self.random.choices(list(WEIGHTS), WEIGHTS.values(), k=steps)
+        if self._has_exchanges:
+            for position in (0, 4, *self._exchange_random.sample(range(steps), 3)):
+                names.insert(position, "exchange_days")
+        for name in names:
             self.accepted[name] += bool(getattr(self, name)())
             self._check_rooms()
         return self
 
     def book_class(self):
         term, room = self.random.choice(list(TERMS)), self.random.randrange(len(SEATS))
+        self._classes.add(self._next_name())
         return self._book(f"Mo {self._hours()}", "--term", term, "--prefer", f"tag{room}")
 
     def book_dates(self):
         """Most pairs of dates fit in no term, so their booking goes to the year, which overlaps both."""
         hours, room = self._hours(), self.random.randrange(len(SEATS))
-        when = ", ".join(f"{day} {hours}" for day in sorted(self.random.sample(MONDAYS, 2)))
+        when = ", ".join(f"{day} {hours}" for day in sorted(map(self._aim, self.random.sample(MONDAYS, 2))))
         return self._book(when, "--open-year", "--prefer", f"tag{room}")
+
+    def exchange_days(self):
+        """Let the classes of a term's second Monday meet on another date, or on their own again."""
+        random = self._exchange_random
+        term = random.choice(list(TERMS))
+        holiday = TERMS[term][1]
+        old_day = self.campus.calendar_of(term).exchanges.get(holiday, holiday)
+        days = [holiday, *(holiday + timedelta(offset) for offset in EXCHANGE_OFFSETS)]
+        new_day = random.choice([day for day in days if day != old_day])
+        exchanges = {} if new_day == holiday else {holiday: new_day}
+        if not self._run(*self.campus.dates_command(exchanges, exchanges, term)):
+            return False
+
+        def redate(rooms):
+            redated = {}
+            for (booking, day, hour), room in rooms.items():
+                follows = booking in self._classes and day == old_day
+                redated[booking, new_day if follows else day, hour] = room
+            return redated
+
+        is_exact = self._read_meetings() == redate(self.meetings)
+        self._require(is_exact, "an exchange does not move exactly the weekly meetings")
+        # A meeting that was moved into the room of a neighboring week is regular again, and must keep that room.
+        self.moved_by_hand = redate(self.moved_by_hand)
+        for room in sorted({closure.room for closure in self.closures}):
+            self._probe(room)
+        return True
 
     def rename(self):
         term = self.random.choice(list(TERMS))
@@ -134,9 +180,11 @@ class RoomHistory:
             return False
         closure = Closure(room, set(days), reason, term, self._last_seq("Corrected"))
         self.closures.append(closure)
-        self.displaced += [meeting for meeting, used in self.meetings.items() if used == room and meeting[1] in days]
+        for meeting, used in self.meetings.items():
+            if used == room and monday_of(meeting[1]) in days:
+                self.displaced.append(meeting)
         for meeting, chosen_room in list(self.moved_by_hand.items()):
-            if chosen_room == room and meeting[1] in days:
+            if chosen_room == room and monday_of(meeting[1]) in days:
                 del self.moved_by_hand[meeting]
         self.undoable.append((closure.seq, closure.days.clear))
         return True
@@ -176,7 +224,8 @@ class RoomHistory:
         # A second draw makes moves into closed rooms, which must be refused, less frequent.
         target = min(self.random.choices(other_rooms, k=2), key=lambda room: self._is_needed(room, day))
         names = self._name_of(self.meetings[meeting], term), self._name_of(target, term)
-        scope = "--term", term, "--on", day, "--during", f"Mo {hour}-{hour + 2}"
+        weekday = WEEKDAYS[self.campus.calendar_of(term).weekday_on(day)]
+        scope = "--term", term, "--on", day, "--during", f"{weekday} {hour}-{hour + 2}"
         if not self._run("room", "move", *names, *scope, "--reason", self.random.choice(REASONS)):
             return False
         self.moved_by_hand[meeting] = target
@@ -221,7 +270,7 @@ class RoomHistory:
         """Try to book a room on a day that a closure needs. `_check_rooms` reports a success."""
         days = sorted({day for closure in self.closures if closure.room == room for day in closure.days})
         for day in self.random.sample(days, min(2, len(days))):
-            self._book(f"{day} {PROBE_HOUR}-{PROBE_HOUR + 2}", "--open-year", "--need", f"tag{room}")
+            self._book(f"{self._aim(day)} {PROBE_HOUR}-{PROBE_HOUR + 2}", "--open-year", "--need", f"tag{room}")
 
     def _check_rooms(self):
         self.meetings = self._read_meetings()
@@ -236,7 +285,7 @@ class RoomHistory:
             self._require(self.meetings.get(meeting) == room, f"a move by hand is reversed: {meeting}")
 
     def _is_needed(self, room, day):
-        return any(closure.room == room and day in closure.days for closure in self.closures)
+        return any(closure.room == room and monday_of(day) in closure.days for closure in self.closures)
 
     def _read_meetings(self):
         history, meetings = self.campus.history, {}
@@ -245,8 +294,8 @@ class RoomHistory:
                 if booking.state == DENIED:
                     continue
                 self.terms_of_bookings[booking.name] = name
-                for day in MONDAYS:
-                    for position, start, _ in booking.meetings_on(day):
+                for position, times, _ in booking.past_placements if booking.ended_seq else booking.placements:
+                    for day, start, _ in meetings_of(booking.dated_times(times)):
                         meetings[booking.name, day, start // 60] = self.room_named[term.catalog.ids[position]]
         return meetings
 
@@ -266,8 +315,16 @@ class RoomHistory:
         self._require(self._read_meetings() == self.meetings, "a change of a room moves a meeting")
         return is_accepted
 
+    def _next_name(self):
+        return f"B{len(self.script)}"
+
+    def _aim(self, monday):
+        """Return a Monday or, often, the date of its week that has the classes of a holiday."""
+        targets = [day for term in TERMS for day in self.campus.calendar_of(term).exchanges.values()]
+        return self._exchange_random.choice([monday, *(day for day in targets if monday_of(day) == monday)])
+
     def _book(self, when, *options):
-        name = f"B{len(self.script)}"
+        name = self._next_name()
         return self._run("request", name, 1, 0, "--faculty", 1, "--transaction-id", name, "--when", when, *options)
 
     def _send_rooms(self, term, rooms, *options):

@@ -2,6 +2,7 @@
 
 import re
 from collections import Counter
+from datetime import timedelta
 from functools import lru_cache
 from pathlib import Path
 
@@ -10,13 +11,15 @@ from icalendar import Event
 from ops.services.calendars.calendar_files import render_feed_calendar
 from ops.services.calendars.calendar_sections import PERSON, select_feed_sections
 from projections.rooms.audit.checker import check_rooms
-from tests.laws.campus import SEATS, run_command
-from tests.laws.course_list import WEEKDAYS, times_of
+from tests.laws.campus import FIRST_DAY, LAST_DAY, SEATS, Campus, run_command
+from tests.laws.course_list import WEEKDAYS, times_of, weekly_hours_of
 from tests.laws.laws import Violation
 from tests.laws.timetable import differences, read_timetable, week_of
 from tests.laws.use_cases import REASON
+from tests.naive_calendar import NaiveCalendar
 
 WITHOUT_PREVIEW = ("request", "dismiss", "approve", "reject")
+WITHOUT_EXCHANGES = NaiveCalendar(FIRST_DAY, LAST_DAY)
 
 
 def preview_equals_outcome(change):
@@ -46,7 +49,7 @@ def undo_restores(change):
     if change.kind == "cancel" and "Corrected" in change.events:
         cancelled = min(set(change.before) - set(change.after))
         booking_id = change.story.campus.history.booking_by_number(cancelled.number).transaction_id
-        during = f"{WEEKDAYS[cancelled.day.weekday()]} {cancelled.hours}"
+        during = weekly_hours_of(cancelled.day, cancelled.hours)
         ways["after restoring"] = "change", booking_id, "--on", cancelled.day, "--during", during, "--restore"
     for when, words in ways.items():
         campus = change.story.campus.copy().connect()
@@ -77,6 +80,9 @@ def last_list_decides(change):
     if not listed or "--release-missing" not in listed.options:
         return
     campus = story.empty_campus.copy().connect(story.campus.now)
+    if story.calendar.exchanges:
+        outcome = run_command(*campus.dates_command(story.holidays, story.calendar.exchanges))
+        assert outcome.status == 0, outcome
     change.action.run()
 
     def comparable(timetable):
@@ -97,7 +103,7 @@ def outputs_agree(change):
         return  # listings leave out a closed term
     booked = [each for each in change.after if history.booking_by_number(each.number).answered_seq]
     coming = {(*each.time, room) for each in change.coming(booked) for room in each.rooms}
-    for name, found in (("room week", _from_week()), ("allocations", _from_allocations())):
+    for name, found in (("room week", _from_week(coming)), ("allocations", _from_allocations())):
         # Both describe weekly patterns, which say nothing about the past or about holidays.
         if wrong := sorted(
             each for each in set(found) ^ coming if each[0] > story.today and each[0] not in story.holidays
@@ -118,10 +124,21 @@ def _violations(expected, found, when, remark=""):
         yield Violation(f"{when}, {difference}. {remark}", difference.section, difference)
 
 
-def _from_week():
+def _from_week(coming):
+    """A row has the real weeks of its meetings. It has their real weekday too, unless they repeat."""
+    calendar = Campus.current.calendar
     for row in run_command("room", "week", "-o", "json").rows:
-        weeks = row["weeks"] and row["weeks"].split(", ")
-        yield from _expand("{day} {start}-{end}".format(**row), weeks, row["room"])
+        hours = "{day} {start}-{end}".format(**row).title()
+        weeks = row["weeks"] or ""
+        weekday = WEEKDAYS.index(hours[:2])
+        for monday, start, end in _times_in_weeks(f"Mo {hours[3:]}", weeks.split(", ")):
+            days = [monday + timedelta(offset) for offset in range(7)]
+            meant = [day for day in days if calendar.weekday_on(day) == weekday]
+            if weeks.isdigit():
+                meant.append(days[weekday])
+            # An exchange can give a week two such days, which only the row's words tell apart.
+            meetings = {(day, start, end, row["room"]) for day in meant if day in calendar.days}
+            yield from (meetings & coming if weeks else ()) or meetings
 
 
 def _from_allocations():
@@ -147,7 +164,13 @@ def _time_of_event(text):
 
 
 def _expand(hours, weeks, room):
-    return {(*time, room) for text in weeks or [""] for time in times_of(hours.title(), text)}
+    """Return the dated meetings of stored weekly hours and weeks."""
+    spans = [WITHOUT_EXCHANGES.span_of(*time) for time in _times_in_weeks(hours.title(), weeks or [""])]
+    return {(*meeting, room) for meeting in Campus.current.calendar.meetings_in(spans)}
+
+
+def _times_in_weeks(hours, weeks):
+    return {time for text in weeks for time in times_of(hours, text, WITHOUT_EXCHANGES)}
 
 
 SAMPLED_LAWS = {

@@ -7,7 +7,7 @@ from functools import cached_property
 from typing import NamedTuple
 
 from projections.rooms.queries.undo import changes_only_list_notes
-from tests.laws.campus import TERM, Campus
+from tests.laws.campus import Campus
 from tests.laws.course_list import CourseList, times_in_breaks, times_of_row
 from tests.laws.edits import Edits, read_facts
 from tests.laws.free_rooms import WITH_COMPUTERS
@@ -84,9 +84,12 @@ class Story:
         return self.now.date()
 
     @property
+    def calendar(self):
+        return self.campus.calendar
+
+    @property
     def holidays(self):
-        history = self.campus.history
-        return {holiday.first for holiday in history.terms[TERM].calendar_at(history.seq).breaks}
+        return self.calendar.holidays
 
     def advance(self, now):
         """Let time pass, in which pending requests may expire."""
@@ -117,7 +120,7 @@ class Story:
         kind, listed = change.kind, change.sent_list
         if listed:
             self._record_list(change, listed)
-        elif change.events and kind not in ("undo_import", "add_holiday"):
+        elif change.events and kind not in ("undo_import", "add_holiday", "exchange_days"):
             self.edits.record_step(change)
             self._record_edit(change)
         if kind == "undo_import" or (kind == "undo_correction" and change.events and self._is_correction_imported):
@@ -197,6 +200,7 @@ class Change:
         values = {name: value for name, value in step.items() if name not in ("kind", "at")}
         self.action = getattr(UseCases(story), self.kind)(**values)
         self.before, self.first_seq = story.timetable, story.campus.history.seq + 1
+        self.calendar_before = story.calendar
         self._batch_count = len(story.campus.driver.batches)
 
     def run(self):
@@ -233,6 +237,11 @@ class Change:
     def campus_before(self):
         campus = self.story.campus
         return Campus(campus.driver.machine, campus.driver.batches[: self._batch_count], campus.now).connect()
+
+    def time_after_exchange(self, meeting):
+        """Return the date and hours that a weekly meeting has in the term's calendar after this step."""
+        [time] = self.story.calendar.meetings_in([self.calendar_before.span_of(*meeting.time)])
+        return time
 
     def has(self, meeting):
         return (meeting.section, meeting.time) in self._times_after

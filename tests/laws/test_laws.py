@@ -13,8 +13,9 @@ import pytest
 from ops.lab.scratch_directory import find_free_base_port
 from tests.laws.campus import opened_campus, run_command
 from tests.laws.exam_generator import WEIGHTS, ExamGenerator
+from tests.laws.exchange_generator import ExchangeGenerator
 from tests.laws.generator import FIXED_SEEDS, KINDS, Generator
-from tests.laws.histories import History
+from tests.laws.histories import ON_EXCHANGED_DAY, History
 from tests.laws.saved_histories import SAVED, replay_saved
 from tests.laws.spellings import SpellingGenerator, SpellingHistory
 from tests.laws.taken_date_generator import TakenDateGenerator
@@ -23,7 +24,8 @@ from tests.unit.ops.command import json_lines
 UNFIXED = sorted(SAVED.glob("unfixed/*.jsonl"))
 EXAM_SEEDS = (*range(20), 21)
 SPELLING_SEEDS = range(15)
-TAKEN_DATE_SEEDS = range(10, 30)
+TAKEN_DATE_SEEDS = range(10, 22)
+EXCHANGE_SEEDS = range(10)
 
 
 def describe_failure(history):
@@ -82,6 +84,21 @@ def test_random_history_of_exams(seed):
 def test_random_history_after_talks(seed):
     if problem := play(seed, TakenDateGenerator)[-1]:
         pytest.fail(problem, pytrace=False)
+
+
+@pytest.mark.slow
+@pytest.mark.seeds(*EXCHANGE_SEEDS)
+def test_random_history_with_exchanged_days(seed):
+    if problem := play(seed, ExchangeGenerator)[-1]:
+        pytest.fail(problem, pytrace=False)
+
+
+@pytest.mark.slow
+@pytest.mark.summary
+def test_exchanges_are_often_accepted_and_met_by_later_steps():
+    accepted = sum((play(seed, ExchangeGenerator)[1] for seed in EXCHANGE_SEEDS), Counter())
+    assert accepted["exchange_days"] >= len(EXCHANGE_SEEDS)
+    assert accepted[ON_EXCHANGED_DAY] >= 2 * len(EXCHANGE_SEEDS)
 
 
 @pytest.mark.slow

@@ -40,7 +40,7 @@ def test_random_history_obeys_the_model(seed):
 @pytest.mark.summary
 def test_every_kind_of_step_is_accepted_often():
     accepted = sum(map(play_once, SEEDS), Counter())
-    assert min(accepted[kind] for kind in WEIGHTS) >= len(SEEDS)
+    assert min(accepted[kind] for kind in (*WEIGHTS, "exchange_days")) >= len(SEEDS)
 
 
 @pytest.mark.prove

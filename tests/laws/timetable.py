@@ -6,9 +6,11 @@ from typing import NamedTuple
 
 from projections.rooms.domain.instructors import instructors_of
 from projections.rooms.domain.periods import Times
+from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.history.columns import DENIED, HELD
 from projections.rooms.queries.denial_trace import DenialTrace
 from tests.laws.campus import FIRST_DAY, SEATS, TERM
+from tests.naive_calendar import meetings_of
 
 TIME, ROOM, PEOPLE, SIZE, DETAILS = ASPECTS = "time", "rooms", "people", "size", "details"
 EXAM = "Exam"
@@ -82,15 +84,15 @@ def read_timetable(history):
             times = last_state.to_state().meetings
         else:
             continue
-        meetings += _meetings_of(last_state, booking.dated_times(times - booking.dropped_times).occurrences())
+        meetings += _meetings_of(last_state, meetings_of(booking.dated_times(times - booking.dropped_times)))
     return sorted(meetings)
 
 
 def _meetings_of(booking, occurrences):
     requirements, room_ids, calendar = booking.requirements, booking.term.catalog.ids, booking.calendar
     details = booking.name, requirements.title, dict(requirements.details).get("instructor", "")
-    for occurrence in occurrences:
-        day, start, end = occurrence
+    for day, start, end in occurrences:
+        occurrence = Occurrence(day, start, end)
         placed = booking.meetings_on(day) if booking.state != DENIED else ()
         rooms = tuple(sorted(room_ids[room] for room, begin, until in placed if begin < end and start < until))
         people = tuple(sorted({*instructors_of(requirements, occurrence, calendar), booking.owner} - {""}))

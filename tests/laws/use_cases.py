@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 from tests.laws.calls import make_call
 from tests.laws.campus import LAST_DAY, NEW_VERSION, TERM, run_command
-from tests.laws.course_list import WEEKDAYS, CourseList, changed_aspects, overlap, times_of
+from tests.laws.course_list import CourseList, changed_aspects, overlap, times_of, weekly_hours_of
 from tests.laws.timetable import ASPECTS, DETAILS, EXAM, PEOPLE, ROOM, SIZE, TIME, differences, section_of
 
 REASON, JSON = ("--reason", "test"), ("-o", "json")
@@ -266,7 +266,7 @@ class UseCases:
             lecturer = "".join(found.people[:1]) if choice % 2 and self._story.has_rules else ""
             name, _, *arguments = self._page_call("cancel", meeting, "on")
             return self._removal(meeting, "on", call=(name, lecturer, *arguments))
-        during = f"{WEEKDAYS[found.day.weekday()]} {found.hours}"
+        during = weekly_hours_of(found.day, found.hours)
         return self._removal(
             meeting, "on", words=(*self._release_words(booking), "--on", found.day, "--during", during)
         )
@@ -389,9 +389,19 @@ class UseCases:
 
     def add_holiday(self, day):
         day = date.fromisoformat(day)
-        pauses = [word for each in sorted({*self._story.holidays, day}) for word in ("--pause", f"{each} Holiday")]
+        words = self._story.campus.dates_command({*self._story.holidays, day}, self._story.calendar.exchanges)
         aspects = {each.section: {TIME} for each in self._story.timetable if each.day == day}
-        return Action(aspects, ("term", "dates", TERM, *pauses, *JSON), first=day, last=day)
+        return Action(aspects, (*words, *JSON), first=day, last=day)
+
+    def exchange_days(self, day, target):
+        """Let a holiday's classes meet on the date `target` or, without one, not at all. See the law `exchange`."""
+        day, calendar = date.fromisoformat(day), self._story.calendar
+        exchanges = {holiday: other for holiday, other in calendar.exchanges.items() if holiday != day}
+        if target:
+            exchanges[day] = date.fromisoformat(target)
+        sections = *self._story.rows, *(each.section for each in self._story.timetable)
+        aspects = {section: {TIME} for section in sections}
+        return Action(aspects, (*self._story.campus.dates_command({*calendar.holidays, day}, exchanges), *JSON))
 
     def set_rules(self, choice):
         lock = "--lock-past" if choice % 2 else "--no-lock-past"

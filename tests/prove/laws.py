@@ -18,7 +18,7 @@ from tests.prove.new_seeds import run_seeds
 STRICT, HARMFUL, OTHER = "strict", "harmful", "other"
 CRASH, ROOM_TWICE = "crash", "room_twice"
 LAWS_OF_GROUP: Final = {
-    STRICT: (CRASH, ROOM_TWICE, "pages", "seats", "preview", "undo", "export"),
+    STRICT: (CRASH, ROOM_TWICE, "pages", "seats", "preview", "undo", "export", "exchange"),
     HARMFUL: ("past", "cancelled", "twice", "complete", "edits", "lost", "other_list"),
 }
 """Every other law is in the group `OTHER`."""
@@ -28,6 +28,7 @@ BUDGETS: Final = {
     "test_random_history_of_exams": {STRICT: 0, HARMFUL: 5, OTHER: 6},
     "test_random_history_in_each_spelling": {STRICT: 0, HARMFUL: 0, OTHER: 12},
     "test_random_history_after_talks": {STRICT: 0, HARMFUL: 12, OTHER: 22},
+    "test_random_history_with_exchanged_days": {STRICT: 0, HARMFUL: 12, OTHER: 22},
     "test_random_history_of_two_lists": {STRICT: 0, HARMFUL: 12, OTHER: 12},
     "test_random_history_obeys_the_model": {STRICT: 0, HARMFUL: 0, OTHER: 0},
 }

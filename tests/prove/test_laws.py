@@ -111,7 +111,7 @@ def test_rates_are_given_by_group_and_by_law() -> None:
 def test_violation_is_reported_and_crash_in_the_same_law_fails(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "broken_law.py").write_text(PLUGIN)
     monkeypatch.setenv("PYTHONPATH", str(tmp_path))
-    monkeypatch.setenv("PYTEST_ADDOPTS", "-p broken_law -k 'not spelling and not two_lists and not talks'")
+    monkeypatch.setenv("PYTEST_ADDOPTS", "-p broken_law -k 'not spelling and not two_lists and not talks and not days'")
     summary = check_laws(1, 2)
     [crash] = summary.failures
     assert "KeyError: 'broken'" in crash.what

@@ -1,7 +1,7 @@
 """A naive model of the rooms that several terms share: a list of every use, by room name and date.
 
 It reads each term alone from the read model. It shares no code with the search for overlapping terms, or with the
-conversion of weeks and room positions between them.
+conversion of weeks, dates and room positions.
 """
 
 from collections import defaultdict
@@ -9,9 +9,11 @@ from datetime import date, timedelta
 from typing import NamedTuple
 
 from projections.rooms.domain.dated_times import DatedTimes
+from projections.rooms.domain.meeting_times import is_weekly
 from projections.rooms.domain.years import GAP_MAX
 from projections.rooms.queries.room_uses import occupants, past_occupants, past_uses
 from projections.rooms.queries.years import is_year
+from tests.naive_calendar import naive_calendar
 
 
 class Meeting(NamedTuple):
@@ -45,6 +47,11 @@ class ExpectedOccupancy:
         for uses in self.uses.values():
             for use in uses:
                 self._uses_by_day[use.meeting.day].append(use)
+
+    @property
+    def exchanged_days(self):
+        """The dates that have exchanged their places in some term."""
+        return sorted({day for each in self.calendars.values() for day in naive_calendar(each).exchanged_days})
 
     def single_rooms(self, term):
         return [room for room, parts in self._parts[term].items() if not parts]
@@ -120,4 +127,6 @@ class ExpectedOccupancy:
 
 
 def _meetings(when):
-    return [Meeting(*occurrence) for occurrence in when.calendar.occurrences(when.times)]
+    calendar = naive_calendar(when.calendar)
+    skipped_days = calendar.holidays if is_weekly(when.hours) else ()
+    return [Meeting(*each) for each in calendar.meetings_in(when.stored.spans) if each[0] not in skipped_days]

@@ -21,6 +21,9 @@ OPERATIONS_PER_STEP = 2
 class OverlapHistory:
     """It has the interface of `GeneratedHistory`. `succeeded` also counts each `Situation` that occurs."""
 
+    weights = WEIGHTS
+    new_operations = overlap_operations.OverlapOperations
+
     def __init__(self, seed, new_campus=Campus):
         self.seed = seed
         self.log = []
@@ -28,7 +31,7 @@ class OverlapHistory:
         self.succeeded = Counter()
         self._random = Random(f"overlap {seed}")
         self.campus = new_campus(overlap_operations.DAYS[self._random.randrange(14)])
-        self._operations = overlap_operations.OverlapOperations(self._random, self.campus)
+        self._operations = self.new_operations(self._random, self.campus)
         self._closures = closure_operations.ClosureOperations(self._random, self.campus)
         # With their own random numbers, probes leave the history as it is without them.
         self._probe_random = Random(f"probes {seed}")
@@ -60,7 +63,7 @@ class OverlapHistory:
 
     def _run_random_operation(self):
         while True:
-            [kind] = self._random.choices(list(WEIGHTS), list(WEIGHTS.values()))
+            [kind] = self._random.choices(list(self.weights), list(self.weights.values()))
             try:
                 if kind == "advance_clock":
                     return self._advance_clock()

@@ -11,6 +11,7 @@ from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_rules import EVERYONE, OPEN_TO
 from projections.rooms.domain.years import first_day_in_name, last_day_of_year, year_name
 from projections.rooms.events import faculty_actor
+from tests.naive_calendar import naive_calendar
 from tests.property.bookings.campus import OPERATOR, to_dates, to_hours, to_weeks
 from tests.property.bookings.operations import NotApplicable
 from tests.replay.directory_operations import FACULTIES
@@ -178,7 +179,7 @@ class OverlapOperations(ExamOperations):
         """Move a class, or one of its meetings, to a time at which another term has its room."""
         use = self._use_of_own_term()
         day, start, end = meeting = self._use_of_other_term(rooms=[use.room]).meeting
-        amendment = Amendment(*use.booking, hours=to_hours([(day.weekday(), start, end)]))
+        amendment = Amendment(*use.booking, hours=to_hours([(self._weekday_on(day), start, end)]))
         limits = {}
         if self._happens(0.5):
             amendment = Amendment(*use.booking, dates=to_dates([meeting]))
@@ -230,7 +231,7 @@ class OverlapOperations(ExamOperations):
 
     def _use_of_own_term(self):
         confirmed = {booking.key for booking in self._bookings("confirmed")}
-        return self._pick(use for use in self._occupancy.uses[self._dated_term()] if use.booking in confirmed)
+        return self._pick_use(use for use in self._occupancy.uses[self._dated_term()] if use.booking in confirmed)
 
     def _request_in_other_term(self, use):
         calendars = self._occupancy.calendars
@@ -244,9 +245,12 @@ class OverlapOperations(ExamOperations):
         calendar = self._campus.calendar(self._dated_term())
         other_term = self._pick(term for term in self._occupancy.uses if term != self._term)
         rooms = rooms or self._occupancy.single_rooms(self._term)
-        return self._pick(
+        return self._pick_use(
             use for use in self._occupancy.uses[other_term] if use.meeting.day in calendar and use.room in rooms
         )
+
+    def _pick_use(self, uses):
+        return self._pick(uses)
 
     def _request(self, requirements):
         faculty_id = self._choice(FACULTIES)
@@ -258,7 +262,10 @@ class OverlapOperations(ExamOperations):
     def _requirements_at(self, meeting):
         if first_day_in_name(self._term) or self._happens(0.5):
             return Requirements(dates=to_dates([meeting]))
-        return Requirements(hours=to_hours([(meeting.day.weekday(), meeting.start, meeting.end)]))
+        return Requirements(hours=to_hours([(self._weekday_on(meeting.day), meeting.start, meeting.end)]))
+
+    def _weekday_on(self, day):
+        return naive_calendar(self._campus.calendar(self._term)).weekday_on(day)
 
     def _room_list(self):
         """Return some of the rooms in any order, so that a room's position differs between terms."""

@@ -9,11 +9,13 @@ from projections.rooms.domain.attribution import COMMAND, PROXY, Attribution
 from projections.rooms.domain.catalog import positions_in
 from projections.rooms.domain.limits import WEEKS_MAX
 from projections.rooms.domain.moment import Moment
+from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_rules import OPERATORS
 from projections.rooms.queries.availability import Availability
 from projections.rooms.queries.other_closures import closures_of_other_terms
 from projections.rooms.queries.years import gaps_between_terms, is_year
+from tests.naive_calendar import naive_calendar
 from tests.property.bookings.campus import OPERATOR, to_dates, to_hours
 from tests.replay.differences import assert_equal
 from tests.replay.expected_occupancy import Meeting
@@ -42,6 +44,7 @@ class OverlapProbes:
             changed = [use for use in self._changed_uses if use.meeting.day in calendar]
             uses = *self._sample_by_user(others), *self._sample_by_user(changed)
             days = self._sample([day for day in self._boundary_days if day in calendar])
+            days += self._sample([day for day in self._occupancy.exchanged_days if day in calendar])
             self._check_closures_of_other_terms(term)
             yield from self._request_probes(term, [use.meeting for use in uses], days)
             yield from self._closure_probes(term, uses)
@@ -69,10 +72,11 @@ class OverlapProbes:
         singles = [*meetings, *(Meeting(day, 0, 1_440) for day in days)]
         requests = [(Requirements(dates=to_dates([meeting])), [meeting]) for meeting in singles]
         for day, start, end in meetings[:1]:
-            weekdays = [day + timedelta(weeks=number) for number in range(-WEEKS_MAX, WEEKS_MAX)]
-            class_days = [each for each in weekdays if each in calendar and not calendar.break_on(each)]
+            model = naive_calendar(calendar)
+            weekday = model.weekday_on(day)
+            class_days = [each for each in model.days_like(weekday) if each not in model.holidays]
             if weekly := [Meeting(each, start, end) for each in class_days]:
-                requests.append((Requirements(hours=to_hours([(day.weekday(), start, end)])), weekly))
+                requests.append((Requirements(hours=to_hours([(weekday, start, end)])), weekly))
 
         for requirements, wanted in requests:
             free_rooms = self._occupancy.free_rooms(term, wanted)
@@ -115,7 +119,8 @@ class OverlapProbes:
             changes.append((command._replace(last=str(last)), replace(calendar, last=last)))
         if (first := calendar.week_one_start) < calendar.first:
             changes.append((command._replace(first=str(first)), replace(calendar, first=first)))
-        if calendar.breaks:
+        # The end of an exchange has further reasons to be refused. `ExchangeHistory` checks its effect.
+        if calendar.breaks and not calendar.breaks[0].classes_meet_on:
             dropped, *kept = calendar.breaks
             changes.append((command._replace(drops=(str(dropped.first),)), replace(calendar, breaks=tuple(kept))))
         for change, new_calendar in changes:
@@ -197,7 +202,7 @@ def _correction(term, **fields):
 
 
 def _times_of(meeting, calendar):
-    return calendar.times(meeting.day, meeting.day, to_hours([(meeting.day.weekday(), meeting.start, meeting.end)]))
+    return Times((naive_calendar(calendar).span_of(*meeting),))
 
 
 def _refusal_if(is_refused):

@@ -33,6 +33,9 @@ CORRECTION_US: Final = (20_000, 80_000)
 DAYS: Final = tuple(str(MONDAY + timedelta(weekday, weeks=week)) for week in range(2, 8) for weekday in (0, 2))
 """Mondays and Wednesdays that lie within every term."""
 
+MAKE_UP_DAYS: Final = tuple(str(MONDAY + timedelta(days)) for days in (28, 36, 37, 89))
+"""The dates on which a holiday's classes may meet: an earlier Monday, the next days, and a much later Saturday."""
+
 TODAY: Final = DAYS[4]
 _SERIES: Final = Requirements(hours=parse_meeting_times(["MO 08:00-09:50", "WE 08:00-09:50"]), term_start=str(MONDAY))
 REQUIREMENTS: Final = (
@@ -146,13 +149,17 @@ class OperatorChangesLoad(RoomsLoad):
         return correction._replace(since=TODAY, first=first, last=last, allow_unplaced=rng.random() < 0.5)
 
     def _random_term_dates_command(self) -> SetTermDates:
-        """Return a command that adds or removes a holiday, or moves a term's last day."""
+        """Return a command that adds or removes a holiday, moves its classes, or moves a term's last day."""
         rng = self.random
-        holiday = self.random.choice(DAYS[5:7])
+        holiday = rng.choice(DAYS[5:7])
+        make_up_day = rng.choice(MAKE_UP_DAYS)
         command = SetTermDates(f"dates-{self._operator_command_count}", rng.choice(self.terms), REGISTRAR)
         return rng.choice(
             (
                 command._replace(pauses=((holiday, holiday, "Holiday"),)),
+                command._replace(
+                    pauses=((holiday, holiday, "Holiday", make_up_day),), drops=rng.choice(((), (holiday,)))
+                ),
                 command._replace(drops=(holiday,)),
                 command._replace(last=str(MONDAY + timedelta(weeks=rng.randint(13, 16)))),
             )
