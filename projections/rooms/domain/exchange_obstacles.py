@@ -154,6 +154,8 @@ def _find_obstacle_in_values(booking: BookingState, old: TermCalendar, new: Term
         # A change of instructors is also stored for the weekdays without meetings, which show when it begins.
         if any(start // SLOTS_A_DAY == old.stored_weekday(day) for start, _, _ in meetings):
             on_day &= all_times
+        else:
+            on_day &= _range_of(only_times(requirements), old)
         if not on_day:
             return None
         return tuple(account for account, times in times_by_instructor.items() if times.overlaps(on_day))
@@ -170,6 +172,11 @@ def _find_obstacle_in_values(booking: BookingState, old: TermCalendar, new: Term
         if has_other_seats or any(_is_out_of_place(each, redated, old, new) for each in properties):
             return ExchangeObstacle(ObstacleCause.CHANGED, redated.old)
     return None
+
+
+@lru_cache(maxsize=1_024)
+def _range_of(times: Requirements, calendar: TermCalendar) -> Times:
+    return Series.of(times, calendar).days
 
 
 def _is_out_of_place(value_on: _ValueOnDay, redated: RedatedDay, old: TermCalendar, new: TermCalendar) -> bool:
@@ -191,7 +198,7 @@ def _is_out_of_place(value_on: _ValueOnDay, redated: RedatedDay, old: TermCalend
     if earlier is not None and value_on(earlier) != value:
         return not _changes_beyond(value_on, redated.new, earlier, old)
     # A change that reached no meeting of this weekday may still include the new date.
-    return bool(value) and any(_borders_on_exception(value_on, redated, old, step) for step in (_BACKWARD, _FORWARD))
+    return any(_borders_on_exception(value_on, redated, old, step) for step in (_BACKWARD, _FORWARD))
 
 
 def _nearest_of_weekday(
