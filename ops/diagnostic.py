@@ -17,6 +17,7 @@ TERMINAL_TEMPLATES: Final[Mapping[str, str]] = {
     "no_faculty": "no column for faculties",
     "no_days": "no column for days: the meeting times, such as {a}, name no day of the week",
     "no_start_and_end": "no meeting times found: each row needs a start and an end, such as 8:00 and 10:00",
+    "grid_as_list": "the file names no courses, and looks like an exam grid or a make-up day: import it with --grid",
     "passed_times": "column {a} contains times ({b}), but no column was recognized as hours",
     "merged_courses": (
         "combined into one section, although these rows differ in ignored columns that may identify a course: {a}"

@@ -28,13 +28,17 @@ _END_WORDS: Final = frozenset(("end", "ends", "until", "fin", "hasta", "termino"
 _TIME_WORDS: Final = frozenset(("time", "times", "hour", "hours", "hora", "horas", "horario"))
 _CLASS_WORDS: Final = frozenset(("class", "classes", "course", "meeting", "meets", "clase", "clases", "curso"))
 _EXAM_WORDS: Final = frozenset(("exam", "exams", "examination", "final", "examen", "examenes"))
+_COURSE_TITLES: Final = frozenset(
+    ("course", "subject", "section", "crn", "curso", "asignatura", "materia", "grupo", "seccion", "nrc")
+)
 _MINUTES_A_DAY: Final = 24 * 60
 
 
 class GridRow(NamedTuple):
     """The classes that meet on `weekdays` (0 for Monday) from `earliest_start` on have their exam on `day`.
 
-    Times are in minutes since midnight. `exam_time` is None in the row of a make-up day.
+    Times are in minutes since midnight. `exam_time` is None in the row of a make-up day, which repeats the meetings of
+    `missed_day` if it has one.
     """
 
     line: int
@@ -42,6 +46,7 @@ class GridRow(NamedTuple):
     earliest_start: int
     day: date
     exam_time: tuple[int, int] | None
+    missed_day: date | None = None
 
 
 class ClassGrid(NamedTuple):
@@ -54,6 +59,10 @@ class ClassGrid(NamedTuple):
     @property
     def is_make_up(self) -> bool:
         return self.rows[0].exam_time is None
+
+    @property
+    def missed_day(self) -> date | None:
+        return self.rows[0].missed_day
 
     def rows_for(self, weekdays: frozenset[int], start: int) -> list[GridRow]:
         """Return the row of an exam for a class. There are several if the grid is ambiguous.
@@ -86,6 +95,15 @@ def read_grid(source: DecodedFile, calendar: TermCalendar) -> ClassGrid:
     return ClassGrid(rows, [*source.notes, *notes], source.sha256)
 
 
+def has_grid_header(source: DecodedFile) -> bool:
+    """Return whether a file has the titles of a grid, and so is no list of courses."""
+    try:
+        _find_grid(source)
+    except InvalidImportFile:
+        return False
+    return True
+
+
 def _error(code: str, *values: str, lines: Sequence[int] = ()) -> InvalidImportFile:
     return InvalidImportFile(Diagnostic(code, tuple(map(truncate_for_message, values)), tuple(lines)))
 
@@ -112,6 +130,10 @@ def _find_grid(source: DecodedFile) -> tuple[list[str], dict[str, int], Sequence
         raise _error("grid_sheets", ", ".join(sheets))
     table, index = max(found, key=lambda pair: pair[0].regular_row_count)
     titles = _read_titles(table.rows[index])
+    # A list of exams also has days and dates, but each of its rows is for one course only.
+    for title in titles:
+        if _role_of_title(title) is None and not _COURSE_TITLES.isdisjoint(words_in(title)):
+            raise _error("grid_names_courses", title)
     return titles, _assign_roles(titles), table.rows[index + 1 :]
 
 
@@ -169,17 +191,29 @@ class _GridRowParser:
         # The parser learns the language of the days from the text before each time range.
         self._day_parser = MeetingTimeParser((f"{self._cell(row, _DAYS)} 9-10" for row in rows), titles)
         self._time_parser = MeetingTimeParser(map(self._exam_time_text, rows), titles)
-        self._date_parser = _choose_date_parser([self._cell(row, _DATE) for row in rows], calendar)
+        dates = [self._cell(row, _DATE) for row in rows]
+        dates += [self._cell(row, _DAYS) for row in rows if self._names_missed_day(row)]
+        self._date_parser = _choose_date_parser(dates, calendar)
 
     def parse(self, row: Row) -> GridRow:
         try:
+            if self._names_missed_day(row):
+                return self._parse_missed_day_row(row)
             weekdays = self._weekdays(row)
-            return GridRow(row.line, weekdays, self._earliest_start(row), self._day(row), self._exam_time(row))
+            return GridRow(row.line, weekdays, self._earliest_start(row), self._day(row, _DATE), self._exam_time(row))
         except TimeParseError as error:
             raise InvalidImportFile(error.diagnostic._replace(lines=(row.line,))) from None
 
     def _cell(self, row: Row, role: str) -> str:
         return truncate_for_message(cell_at(row, self._columns[role])) if role in self._columns else ""
+
+    def _names_missed_day(self, row: Row) -> bool:
+        return any(map(str.isdigit, self._cell(row, _DAYS))) and not self._exam_time_text(row)
+
+    def _parse_missed_day_row(self, row: Row) -> GridRow:
+        missed_day = self._day(row, _DAYS)
+        weekdays = frozenset((self._calendar.stored_weekday(missed_day),))
+        return GridRow(row.line, weekdays, self._earliest_start(row), self._day(row, _DATE), None, missed_day)
 
     def _weekdays(self, row: Row) -> frozenset[int]:
         cell = self._cell(row, _DAYS)
@@ -199,8 +233,8 @@ class _GridRowParser:
             raise TimeParseError("grid_from_at_night", cell)
         return start - start % SLOT_MINUTES  # as the start of a class is stored
 
-    def _day(self, row: Row) -> date:
-        if not (cell := self._cell(row, _DATE)):
+    def _day(self, row: Row, role: str) -> date:
+        if not (cell := self._cell(row, role)):
             raise TimeParseError("grid_no_date")
         day = self._date_parser.read(cell)
         if day not in self._calendar:

@@ -10,6 +10,7 @@ from ops.lists.ambiguous_columns import choose_faculty_column, detect_course_num
 from ops.lists.courses.extra_columns import detect_extra_columns, mark_named_extra_columns
 from ops.lists.courses.roomless_rows import suggest_status_columns
 from ops.lists.courses.sections import detect_time_columns
+from ops.lists.exam_grid import has_grid_header
 from ops.lists.faculty_lookup import FacultyResolver
 from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.files.tables import DecodedFile, Row
@@ -43,6 +44,9 @@ def describe_refusal(error: InvalidImportFile, source: DecodedFile, options: Lis
     """Return the error for a refused file, with its table of columns if choosing their roles may help."""
     code = error.diagnostic.code
     if code not in COLUMN_ERRORS:
+        return error
+    if code in ("no_header", "no_column") and has_grid_header(source):
+        error.diagnostic = Diagnostic("grid_as_list", sheet=error.diagnostic.sheet)
         return error
     sheet = refused_sheet(error, source, SECTIONS, options.sheets)
     header = find_header_row(sheet, SECTIONS)

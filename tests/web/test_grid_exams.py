@@ -1,6 +1,7 @@
 """A grid gives each class its exam or its make-up meeting, which its students and instructors see."""
 
 import csv
+import re
 from datetime import date
 from pathlib import Path
 
@@ -48,10 +49,10 @@ def grid_bookings(office, event="exam"):
     return {each.full_name: each for each in bookings if each.requirements.class_event == event}
 
 
-def exams(office):
+def exams(office, event="exam"):
     """Return the date and the room of each exam, by its name."""
     found = {}
-    for name, booking in grid_bookings(office).items():
+    for name, booking in grid_bookings(office, event).items():
         [(day, _, _)] = booking.requirements.dates
         found[name] = day, *booking.term.catalog.names(tuple(placement.room for placement in booking.placements))
     return found
@@ -194,3 +195,46 @@ def test_exams_follow_sections_that_part_and_keep_edits_by_hand(office):
     import_grid(office)
     assert exams(office) == {"ART 1 A": ("2035-10-11", "R1"), "BIO 1 A": (TUESDAY, "R3"), "MED 1 A": (MONDAY, "R4")}
     assert (office.week_of("BIO 1 A"), office.week_of("MED 1 A")) == (["Tu 8"], ["Mo 8"])
+
+
+def test_missed_date_is_made_up_by_the_classes_that_lost_it(office):
+    odd_weeks, late = '90003,ODD 1,A,10,Mo 11-12,"1,3,5",,R3,,,,', "90004,LATE 1,A,10,Mo 12-13,3-5,,R3,,,,"
+    others = odd_weeks, late, "90005,OLD 1,A,10,Mo 14-15,1-2,,R4,,,,"
+    import_classes(office, ART, *others)
+    office.advance(3, "Tu")
+    office.run("term", "dates", TERM, "--pause", "2035-09-10 Snow")
+    import_classes(office, ART.replace("Mo We 8-9", "Tu 11-12").replace("R1", "R5"), *others)
+    outcome = import_grid(office, "2035-09-10,,2035-09-22,,")
+    assert exams(office, "make_up") == {"ART 1 A": ("2035-09-22", "R1"), "OLD 1 A": ("2035-09-22", "R4")}
+    assert grid_bookings(office, "make_up")["ART 1 A"].requirements.accounts == ("ada@example.edu",)
+    assert office.week_of("ART 1 A", 3) == ["Mo 8", "Tu 11", "Sa 8"]
+    assert "classes still meet" not in outcome.stderr
+    # A corrected date moves the make-up day.
+    import_grid(office, "2035-09-10,,2035-09-29,,")
+    assert len(list(office.campus.history.bookings(TERM, (CONFIRMED,)))) == 6
+    assert exams(office, "make_up") == {"ART 1 A": ("2035-09-29", "R1"), "OLD 1 A": ("2035-09-29", "R4")}
+
+
+def test_any_date_of_a_grid_may_be_a_class_day(office):
+    import_classes(office, ART, "90003,BIO 1,A,20,Tu 9-10,,,R2,,,,")
+    outcome = import_grid(office, GRID.replace(MONDAY, "2035-09-22").replace(TUESDAY, "2035-09-25"))
+    assert "classes still meet on 2035-09-25" in outcome.stderr
+
+
+def test_exam_that_an_undo_reinstated_is_no_longer_left_out(office):
+    import_classes(office, ART, LAW)
+    import_grid(office)
+    outcome = import_grid(office, GRID, "--leave-out", "law")
+    office.run("undo-import", re.search(r"undo-import (\S+)", outcome.stderr)[1], "--yes")
+    import_grid(office)
+    assert exams(office).keys() == {"ART 1 A", "LAW 1 A"}
+
+
+def test_grid_and_list_are_not_mistaken_for_each_other(office):
+    import_classes(office, ART, LAW)
+    Path("grid.csv").write_text("Days,From,Date,Start,End\n" + GRID)
+    Path("exams.csv").write_text(f"Course,Section,Day,Date,Start,End\nART 1,A,Monday,{MONDAY},8:00,10:00\n")
+    seq = office.campus.history.seq
+    assert "import it with --grid" in run_command("import", "grid.csv", "--yes").stderr
+    assert "import it as a list" in run_command("import", "exams.csv", "--grid", "--yes").stderr
+    assert office.campus.history.seq == seq

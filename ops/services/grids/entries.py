@@ -9,9 +9,10 @@ from ops.lists.exam_grid import ClassGrid, GridRow
 from ops.services.grids.term_classes import MeetingPattern, TermClass
 from projections.rooms.domain.booking_kinds import is_short_event
 from projections.rooms.domain.instructors import taught_meetings
-from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, Hours, sorted_hours
+from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, Hours, is_weekly, sorted_hours
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import DatedSpan
+from projections.rooms.domain.term_calendar import TermCalendar
 
 ENDED, NOT_BEGUN, SHORT = "ended", "not_begun", "short"
 """The reasons for which a class is left out unless the user includes it."""
@@ -43,10 +44,12 @@ class GridEntry(NamedTuple):
         return tuple(each for each in requirements.accounts if taught_meetings(requirements, each).overlaps(times))
 
 
-def apply_grid(grid: ClassGrid, classes: Sequence[TermClass]) -> list[GridEntry]:
+def apply_grid(grid: ClassGrid, classes: Sequence[TermClass], calendar: TermCalendar) -> list[GridEntry]:
+    if grid.missed_day is not None:
+        return list(_missed_day_entries(grid.rows[0], classes, calendar.days(grid.missed_day, grid.missed_day)))
     last_class_day = usual_last_day(classes)
     if grid.is_make_up:
-        entries = list(filter(None, (_make_up_entry(grid.rows[0], each) for each in classes)))
+        entries = list(filter(None, (_make_up_entry(grid.rows[0], each, each.patterns) for each in classes)))
     else:
         entries = [_exam_entry(grid, each) for each in _examined_classes(classes, last_class_day)]
     first_day = min(row.day for row in grid.rows)
@@ -113,10 +116,18 @@ def _exam_entry(grid: ClassGrid, term_class: TermClass) -> GridEntry:
     return GridEntry(term_class, hours, row.line, ((str(row.day), *row.exam_time),))
 
 
-def _make_up_entry(row: GridRow, term_class: TermClass) -> GridEntry | None:
+def _missed_day_entries(row: GridRow, classes: Sequence[TermClass], missed_day: Times) -> Iterator[GridEntry]:
+    """A class that lost a meeting makes it up even if it has ended since, or now meets at other hours."""
+    for term_class in classes:
+        if entry := _make_up_entry(row, term_class, term_class.patterns_within(missed_day)):
+            # A break does not cancel a single event.
+            yield entry._replace(omission="" if is_weekly(term_class.requirements.times) else SHORT)
+
+
+def _make_up_entry(row: GridRow, term_class: TermClass, candidates: Sequence[MeetingPattern]) -> GridEntry | None:
     patterns = [
         pattern._replace(weekdays=row.weekdays)
-        for pattern in term_class.patterns
+        for pattern in candidates
         if row.weekdays <= pattern.weekdays and pattern.start >= row.earliest_start
     ]
     if not patterns or term_class.days is None:

@@ -3,6 +3,7 @@
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from datetime import date
 from decimal import Decimal
 from functools import partial
 from typing import Final, NamedTuple, Protocol
@@ -23,6 +24,7 @@ from projections.rooms.directory.format_levels import SEVENTH_LEVEL
 from projections.rooms.directory.import_answers import are_within_limits
 from projections.rooms.domain.meeting_times import format_hours_compactly
 from projections.rooms.domain.name_matching import name_sort_key
+from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import EXAM, MAKE_UP
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.columns import CONFIRMED, DENIED
@@ -111,9 +113,8 @@ class GridList:
 
     @property
     def warnings(self) -> list[Diagnostic]:
-        first_day = min(row.day for row in self.grid.rows)
-        is_class_day = first_day <= usual_last_day(self._facts.classes) and not self.calendar.break_on(first_day)
-        warnings = [Diagnostic("grid_class_day", (str(first_day),))] if is_class_day else []
+        class_day = self._find_class_day()
+        warnings = [Diagnostic("grid_class_day", (str(class_day),))] if class_day else []
         if self.choices != self._facts.kept_choices and self._answers_to_save() is None:
             warnings.append(Diagnostic("grid_choices_not_kept"))
         return warnings
@@ -156,6 +157,19 @@ class GridList:
             roomless_sections=frozenset(RoomlessSection(*section) for section in self._facts.listed - staying),
         )
 
+    def _find_class_day(self) -> date | None:
+        """Return the grid's first date on which classes meet. The few that outlast the others do not count."""
+        classes = self._facts.classes
+        all_hours = {each.requirements.times for each in classes if each.days}
+        last_class_day = usual_last_day(classes)
+        for day in sorted({row.day for row in self.grid.rows}):
+            if day > last_class_day or self.calendar.break_on(day):
+                continue
+            whole_day = self.calendar.days(day, day)
+            if any(Times.of(hours).overlaps(whole_day) for hours in all_hours):
+                return day
+        return None
+
     def _answers_to_save(self) -> ImportAnswersSaved | None:
         if self.choices == self._facts.kept_choices or not self._facts.can_keep_choices:
             return None
@@ -180,23 +194,31 @@ def read_grid_list(query: HistoryQuery, term: str, source: DecodedFile, name: st
 
 
 def build_grid_list(query: HistoryQuery, term: str, calendar: TermCalendar, grid: ClassGrid, name: str) -> GridList:
-    name = name or (f"make-up {grid.rows[0].day}" if grid.is_make_up else EXAMS_LIST)
-    facts = query(partial(_read_term, term=term, calendar=calendar, list_name=name))
+    name = name or _usual_list_name(grid)
+    facts = query(partial(_read_term, term=term, calendar=calendar, list_name=name, missed_day=grid.missed_day))
     if facts.is_list_of_classes:
         raise InvalidImportFile(Diagnostic("grid_list_of_classes", (name,)))
-    entries = sorted(apply_grid(grid, facts.classes), key=lambda entry: name_sort_key(entry.term_class.name))
+    entries = sorted(apply_grid(grid, facts.classes, calendar), key=lambda entry: name_sort_key(entry.term_class.name))
     if not any(entry.meetings for entry in entries):
         raise InvalidImportFile(Diagnostic("grid_no_classes", (term,)))
     return GridList(term, name, grid, calendar, entries, facts.kept_choices, facts)
+
+
+def _usual_list_name(grid: ClassGrid) -> str:
+    if grid.missed_day is not None:  # a corrected file then moves the make-up day
+        return f"make-up for {grid.missed_day}"
+    return f"make-up {grid.rows[0].day}" if grid.is_make_up else EXAMS_LIST
 
 
 def _find_calendar(history: RequestHistory, term: str) -> TermCalendar | None:
     return history.terms[term].calendar_at(history.seq) if term in history.terms else None
 
 
-def _read_term(history: RequestHistory, term: str, calendar: TermCalendar, list_name: str) -> _TermFacts:
+def _read_term(
+    history: RequestHistory, term: str, calendar: TermCalendar, list_name: str, missed_day: date | None
+) -> _TermFacts:
     bookings = list(history.bookings(term, (CONFIRMED, DENIED)))
-    classes = read_term_classes(history, bookings, calendar)
+    classes = read_term_classes(history, bookings, calendar, missed_day)
     class_numbers = {each.number for each in classes}
     own = [booking for booking in bookings if dict(booking.requirements.origin).get("list") == list_name]
     listed = set[tuple[int, str]]()
@@ -204,10 +226,14 @@ def _read_term(history: RequestHistory, term: str, calendar: TermCalendar, list_
         if booking.requirements.class_event and (origin := booking.origin) is not None:
             faculty_ids = [faculty_id for faculty_id, _ in origin.members] or [booking.faculty_id]
             listed.update(zip(faculty_ids, booking.names, strict=False))
+    # An undo brings back the exams that a choice released, but does not forget the choice.
+    reinstated = {booking.requirements.class_booking for booking in own if booking.reported_state == CONFIRMED}
+    kept_choices = dict(read_kept_choices(history, term, list_name, classes))
+    kept_choices |= dict.fromkeys(reinstated.intersection(kept_choices), False)
     return _TermFacts(
         classes=classes,
         listed=frozenset(listed),
         is_list_of_classes=any(booking.number in class_numbers for booking in own),
-        kept_choices=read_kept_choices(history, term, list_name, classes),
+        kept_choices=kept_choices,
         can_keep_choices=history.directory.format_level >= SEVENTH_LEVEL,
     )

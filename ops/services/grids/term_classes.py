@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 from ops.services.bookings.classes import can_have_exams
 from ops.services.calendars.class_bookings import open_announcements
 from ops.services.calendars.class_chains import members_of
-from projections.rooms.domain.meeting_times import SLOT_MINUTES, Hours, weekdays_by_time
+from projections.rooms.domain.meeting_times import SLOT_MINUTES, Hours, sorted_hours, weekdays_by_time
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar, requested_times
@@ -44,7 +44,7 @@ class TermClass(NamedTuple):
     """A class's booking, or its open denial. It is a plain value, because a child process returns it.
 
     - `days`: the dates of its first and last meeting; None if it has no meeting times
-    - `placements`: its rooms in its last weeks, each with its times
+    - `placements`: its rooms in its last weeks, or in those up to a missed day, each with its times
     """
 
     number: int
@@ -68,11 +68,13 @@ class TermClass(NamedTuple):
     @property
     def patterns(self) -> list[MeetingPattern]:
         """Its weekly meetings. The first has the most weekdays, as a lecture has more than its lab."""
-        patterns = [
-            MeetingPattern(frozenset(weekdays), start * SLOT_MINUTES, end * SLOT_MINUTES)
-            for (start, end), weekdays in weekdays_by_time(self.requirements.hours).items()
-        ]
+        patterns = _patterns_of(self.requirements.hours)
         return sorted(patterns, key=lambda pattern: (-len(pattern.weekdays), min(pattern.weekdays), pattern.start))
+
+    def patterns_within(self, days: Times) -> list[MeetingPattern]:
+        """Return the meetings that it asked for on some days, at the hours that it had then, even in a break."""
+        times = Times.of(self.requirements.times) & days
+        return _patterns_of(sorted_hours((start, end) for start, end, _ in times.spans))
 
     def usual_rooms(self, hours: Hours) -> list[str]:
         """Return the rooms that it most often has at some of its weekly hours."""
@@ -82,7 +84,16 @@ class TermClass(NamedTuple):
         return [room for room, count in counts.most_common(sum(self.room_counts)) if count]
 
 
-def read_term_classes(history: RequestHistory, bookings: Sequence[Booking], calendar: TermCalendar) -> list[TermClass]:
+def _patterns_of(hours: Hours) -> list[MeetingPattern]:
+    return [
+        MeetingPattern(frozenset(weekdays), start * SLOT_MINUTES, end * SLOT_MINUTES)
+        for (start, end), weekdays in weekdays_by_time(hours).items()
+    ]
+
+
+def read_term_classes(
+    history: RequestHistory, bookings: Sequence[Booking], calendar: TermCalendar, missed_day: date | None
+) -> list[TermClass]:
     """Return the classes among a term's bookings. A class that was denied a room still has its exam."""
     denials = open_announcements(history, [booking for booking in bookings if booking.state == DENIED])
     days_by_hours: dict[Hours, tuple[date, date] | None] = {(): None}
@@ -95,14 +106,17 @@ def read_term_classes(history: RequestHistory, bookings: Sequence[Booking], cale
         if hours not in days_by_hours:
             meetings = calendar.occurrences(requested_times(calendar, hours))
             days_by_hours[hours] = (meetings[0].day, meetings[-1].day) if meetings else None
-        classes.append(_describe_class(booking, days_by_hours[hours], calendar))
+        classes.append(_describe_class(booking, days_by_hours[hours], calendar, missed_day))
     return classes
 
 
-def _describe_class(booking: Booking, days: tuple[date, date] | None, calendar: TermCalendar) -> TermClass:
+def _describe_class(
+    booking: Booking, days: tuple[date, date] | None, calendar: TermCalendar, missed_day: date | None
+) -> TermClass:
     placements = []
     if days is not None and booking.state == CONFIRMED:
-        last_weeks = calendar.days(days[1] - _USUAL_ROOM_PERIOD, days[1])
+        last_day = missed_day or days[1]
+        last_weeks = calendar.days(last_day - _USUAL_ROOM_PERIOD, last_day)
         room_ids = booking.term.catalog.ids
         placements = [(room_ids[room], times & last_weeks) for room, times, _ in booking.placements]
     seats = booking.headcount or booking.requirements.seats

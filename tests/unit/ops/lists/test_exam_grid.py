@@ -30,7 +30,7 @@ def read(text):
     ],
 )
 def test_spellings(text):
-    assert [row[1:] for row in read(text).rows] == [
+    assert [row[1:5] for row in read(text).rows] == [
         ({0, 2, 4}, 510, date(2025, 12, 8), (450, 615)),
         ({1, 3}, 795, date(2025, 12, 9), (810, 975)),
     ]
@@ -49,6 +49,8 @@ def test_spellings(text):
         (",8:30,2025-12-08,8:00,10:00", "grid_days", (2,)),
         ("MWF,8:30,2025-12-08,,", "grid_make_up_days", (2,)),
         ("MWF,8:30,2025-12-08,8:00,10:00\nMo,,2025-12-06,,", "grid_make_up_alone", (3,)),
+        ("2025-07-07,,2025-12-06,,", "grid_outside_term", (2,)),
+        ("2025-12-01,,2025-12-06,8:00,10:00", "grid_days", (2,)),
         ("", "grid_empty", ()),
     ],
 )
