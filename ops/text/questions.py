@@ -2,10 +2,10 @@
 
 from ops.text.translations import Translations
 from projections.rooms.domain.enrolled_counts import total_enrolled
-from projections.rooms.domain.origin import Origin, stored_counts
+from projections.rooms.domain.origin import Origin, differ_only_in_counts, stored_counts
 from projections.rooms.domain.questions import USE_LIST, Question
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.history.booking import differ_only_in_counts, differ_only_in_question
+from projections.rooms.history.booking import differ_only_in_question
 
 
 def list_note_change_in_words(old: Requirements, new: Requirements, translate: Translations) -> str:

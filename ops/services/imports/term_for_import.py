@@ -336,12 +336,8 @@ def sections_corrected_since_preview(history: RequestHistory, preview: ListPrevi
     """Return the sections that a preview would change or release, and that someone has corrected since."""
     affected = {(each.transaction_id, each.faculty_id) for row in preview.changed_rows for each in row.former}
     affected.update((booking.transaction_id, booking.faculty_id) for booking in preview.withdrawn_bookings)
-    revised = chain.from_iterable(map(history.revised_bookings, history.terms))
-    return [
-        booking.name
-        for booking in revised
-        if booking.revision_seqs[-1] > preview.seq and (booking.transaction_id, booking.faculty_id) in affected
-    ]
+    bookings = chain.from_iterable(history.bookings_with_id(*key) for key in sorted(affected))
+    return [each.name for each in bookings if each.state != DENIED and max(each.version_seqs, default=0) > preview.seq]
 
 
 def stored_receipts(history: RequestHistory, preview: ListPreview) -> dict[str, Receipt]:

@@ -205,7 +205,14 @@ def stored_counts(origin: NamedTexts) -> EnrolledCounts:
     return parse_counts(dict(origin).get(_ENROLLED, ""))
 
 
-def without_counts(origin: NamedTexts) -> NamedTexts:
+def differ_only_in_counts(old: Requirements, new: Requirements) -> bool:
+    """Return whether the numbers of enrolled students differ, and nothing else does."""
+    if old.origin == new.origin or old._replace(origin=new.origin) != new:
+        return False
+    return _without_counts(old.origin) == _without_counts(new.origin)
+
+
+def _without_counts(origin: NamedTexts) -> NamedTexts:
     return tuple(pair for pair in origin if pair[0] != _ENROLLED)
 
 

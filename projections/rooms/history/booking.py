@@ -10,7 +10,7 @@ from projections.rooms.domain.ended_meetings import with_altered_past
 from projections.rooms.domain.headcount import times_without_room, uses_headcount
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.moment import meetings_after
-from projections.rooms.domain.origin import Origin, question_texts, without_counts
+from projections.rooms.domain.origin import Origin, differ_only_in_counts, question_texts
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.placements import Placements, selection_of
 from projections.rooms.domain.requested_dates import resolve_dates
@@ -254,7 +254,18 @@ class Booking:
 
     @property
     def revision_seqs(self) -> list[int]:
-        """Its completion and its corrections, oldest first. Without any, it has the proposed rooms at all its times."""
+        """Its completion and its corrections, oldest first. Without any, it has the proposed rooms at all its times.
+
+        New numbers of enrolled students are left out: they arrive every night, and affect no meeting.
+        """
+        if self.row not in self.history.versions:
+            return []
+        last_seq = self._version_seq
+        return [seq for seq in self.history.revision_seqs(self.row) if seq <= last_seq]
+
+    @property
+    def version_seqs(self) -> list[int]:
+        """Its `revision_seqs`, and the corrections that changed only its numbers of enrolled students."""
         versions = self.history.versions.get(self.row)
         if not versions:
             return []
@@ -388,11 +399,13 @@ class Booking:
         return self.step_at(self.ended_seq) if self.state in (RELEASED, CLOSED) else None
 
     def timeline(self, *, with_term_changes: bool = False) -> list[BookingStep]:
-        """Return a step for each event that concerned it, oldest first.
+        """Return a step for each event that concerned it, oldest first, but only for its latest enrolled count.
 
         `with_term_changes` adds the later changes of its term's dates and room list.
         """
         seqs = {self.number, self.answered_seq, self.ended_seq, self.dismissed_seq, *self.correction_seqs}
+        count_update_seqs = set(self.version_seqs).difference(self.revision_seqs)
+        seqs.add(max(count_update_seqs, default=0))
         for reinstatement in self.history.reinstatements.get(self.row, ()):
             seqs.update((reinstatement.released_seq, reinstatement.seq))
         if with_term_changes:
@@ -502,13 +515,6 @@ class BookingStep(NamedTuple):
         before = confirmed_state(self.before)
         after = confirmed_state(self.after)
         return with_altered_past(effect_between(before, after, today), self.after.history.moment(self.seq))
-
-
-def differ_only_in_counts(old: Requirements, new: Requirements) -> bool:
-    """Return whether the numbers of enrolled students differ, and nothing else does."""
-    if old.origin == new.origin or old._replace(origin=new.origin) != new:
-        return False
-    return without_counts(old.origin) == without_counts(new.origin)
 
 
 def differ_only_in_question(old: Requirements, new: Requirements) -> bool:

@@ -10,7 +10,7 @@ from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from datetime import date, tzinfo
-from itertools import chain
+from itertools import chain, pairwise
 from operator import itemgetter
 from typing import Any, Final
 from zoneinfo import ZoneInfo
@@ -24,6 +24,7 @@ from projections.rooms.domain.catalog import Catalog, CatalogRows
 from projections.rooms.domain.event_declarations import stored_fields
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.moment import Moment, log_time_in
+from projections.rooms.domain.origin import differ_only_in_counts
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.placements import (
     Placement,
@@ -181,6 +182,8 @@ class RequestColumns:
         self._term_names: dict[int, str] = {}
         self._last_sent_names: dict[tuple[int, int], str] = {}
         self._active_row_by_transaction: dict[tuple[int, str | bytes], int] = {}
+        self._revisions_by_row: dict[int, tuple[int, list[int]]] = {}
+        """A cache of `revision_seqs`, with the number of versions that each entry covers."""
         self._rows_by_correction = defaultdict[int, set[int]](set)
         """The requests that each correction moved, amended or dismissed. A snapshot omits this index."""
         self._rows_by_account: dict[str, dict[str, set[int]]] = {}
@@ -351,6 +354,21 @@ class RequestColumns:
     def term_of(self, row: int) -> str:
         """Return the name of a request's term. Unlike `parameters_of`, this does not decompress a closed term."""
         return self.wishes.term_of(self.wish[row])
+
+    def revision_seqs(self, row: int) -> list[int]:
+        """Return the events of a request's versions, except those that only have new numbers of enrolled students."""
+        versions = self.versions[row][:]  # another thread may add one
+        version_count, seqs = self._revisions_by_row.get(row, (1, []))
+        if version_count < len(versions):
+            pairs = pairwise(versions[version_count - 1 :])
+            seqs = seqs + [new.seq for old, new in pairs if not self._is_count_update(old, new)]
+            self._revisions_by_row[row] = len(versions), seqs
+        return seqs
+
+    def _is_count_update(self, old: AllocationVersion, new: AllocationVersion) -> bool:
+        if old.placements != new.placements:
+            return False
+        return differ_only_in_counts(self.wishes[old.wish].fit or ANY, self.wishes[new.wish].fit or ANY)
 
     def cancelled_seq(self, row: int, at: int | None = None) -> int:
         """Return the correction that cancelled all of a request's meetings, or 0 if it has any after event `at`."""

@@ -200,7 +200,7 @@ class HistoryLookups(RoomOccupants):
 
     @property
     def has_revisions(self) -> bool:
-        return bool(self.versions)
+        return any(map(self.revision_seqs, list(self.versions)))  # a copy, because another thread may add a row
 
     def oversized_bookings(self, term: TermRoomHistory, at: int) -> list[Booking]:
         """Return the bookings that need more seats than a room which was proposed to them has, if only in total."""

@@ -25,7 +25,7 @@ def question_reversals(history: RequestHistory, import_id: str) -> list[Amendmen
     amendments = []
     for booking in map(history.booking, sorted(rows)):
         # An undo that reverses a booking's changes restores its whole origin.
-        if booking.state != CONFIRMED or not undo_seqs.isdisjoint(booking.revision_seqs):
+        if booking.state != CONFIRMED or not undo_seqs.isdisjoint(booking.version_seqs):
             continue
         origin = _origin_with_earlier_question(booking, own_seqs, question_seqs)
         if origin is not None and origin != booking.origin:
@@ -41,7 +41,7 @@ def _origin_with_earlier_question(
     booking: Booking, own_seqs: Collection[int], question_seqs: Collection[int]
 ) -> Origin | None:
     """Return None if a later import or an answer has replaced the question that the import left."""
-    seqs = [seq for seq in booking.revision_seqs if seq in own_seqs]
+    seqs = [seq for seq in booking.version_seqs if seq in own_seqs]
     asked_seqs = [seq for seq in seqs if seq in question_seqs]
     current = booking.origin
     left = booking.at(asked_seqs[-1]).origin

@@ -318,7 +318,8 @@ def _build_reversal(step: BookingStep, period: Times) -> _Reversal:
     booking = new.at(new.history.seq)
     if booking.ended_seq:
         raise _conflict_error(step.seq, booking.ended_seq, f"released {booking.name}")
-    conflict = _conflict_error(step.seq, booking.revision_seqs[-1], f"changed {booking.name} again")
+    later_seqs = booking.version_seqs if step.changes_only_list_notes else booking.revision_seqs
+    conflict = _conflict_error(step.seq, later_seqs[-1], f"changed {booking.name} again")
     # An answer that a later import has acted on cannot be taken back.
     present = booking.to_state() if step.changes_only_list_notes else state_without_later_list_notes(booking, step.seq)
     current = without_changes_during(present, state_in_current_term(new), period)

@@ -4,7 +4,9 @@ from pathlib import Path
 
 import pytest
 
+from ops.config.time_zone import current_moment
 from ops.lists.list_options import TermDetails
+from ops.services.imports.questions import open_questions
 from ops.services.imports.section_list_parser import Section, parse_section_list
 from projections.rooms.queries.utilization import UtilizationQuery
 from tests.laws.campus import TERM, run_command
@@ -99,3 +101,25 @@ def test_json_rows_have_counts():
     ]
     [request] = parse_section_list(rows, TERM, {1: "Arts"}, TermDetails()).parsed_file.requests
     assert (request.requirements.seats, request.enrolled) == (40, (7, 0))
+
+
+def test_history_has_only_the_latest_count(office):
+    for count in (10, 11, 12):
+        office.send(f"Art,1,Mo 8-10,Medium,40,{count}\n", header=HEADER)
+    booking = office.booking("Art", day(1))
+    explanation = run_command("explain", booking.transaction_id).stdout
+    assert ("11 students" in explanation, "12 students" in explanation) == (False, True)
+    assert not booking.revision_seqs
+    assert "corrected" not in run_command("allocations", "-o", "csv").stdout
+    office.run("room", "undo", office.campus.history.seq, "--reason", "Mistake")
+    assert counts(office) == (11,)
+
+
+def test_new_count_does_not_outdate_an_answer(office):
+    office.send("Art,1,Mo 8-10,Medium,40,10\n", header=HEADER)
+    office.change("Art", "--when", "Tu 8-10")
+    seqs = set()
+    for count in (11, 12):
+        office.send(f"Art,1,We 8-10,Medium,40,{count}\n", header=HEADER)
+        seqs.update(asked.seq for asked in open_questions(office.campus.history, TERM, current_moment()))
+    assert len(seqs) == 1

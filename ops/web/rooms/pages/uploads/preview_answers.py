@@ -96,7 +96,7 @@ def has_outdated_answer(job: ImportJob, history: RequestHistory) -> bool:
     assert job.preview is not None
     for (faculty_id, transaction_id), _ in job.preview.options.answers:
         for booking in history.bookings_with_id(transaction_id, faculty_id):
-            if max(booking.revision_seqs, default=0) > job.preview.seq:
+            if max(booking.version_seqs, default=0) > job.preview.seq:
                 return True
     return False
 
