@@ -29,7 +29,7 @@ def section_name(program: str, requirements: Requirements | None) -> str:
 
 
 def outcome_in_words(preview: ListPreview, translate: Translations) -> str:
-    """Say how many of sections get a room, stay cancelled, cannot be changed, lack seats, or are in their own room."""
+    """Say how many sections get a room, stay cancelled, cannot be changed, lack seats, or are in their own room."""
     total = len(preview.rows)
     refused_count = sum(row.is_refused and row.has_room for row in preview.rows)
     sentences = []
@@ -56,6 +56,8 @@ def outcome_in_words(preview: ListPreview, translate: Translations) -> str:
         sentences.append(translate("plan.in_own_room", count=own))
     if elsewhere:
         sentences.append(translate("plan.not_in_own_room", count=elsewhere))
+    if updated_count := sum(len(correction.amendments) for correction in preview.enrolled_updates):
+        sentences.append(translate("plan.new_counts", count=updated_count))
     return " ".join(sentences)
 
 

@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import Any, Final
 
 from es.machine import Accepted, Decision, ReadResult
-from es.name_validation import ID_MAX
+from es.name_validation import ID_MAX, TEXT_CHARS_MAX
 from projections.rooms.commands import (
     Amendment,
     Answer,
@@ -43,6 +43,9 @@ from projections.rooms.state.write_model import WriteModel
 
 NO_CORRECTION: Final = CorrectPlacements("", "", "", "")
 """The base of a previewed correction. Its sender adds the id, term, actor, reason and current day."""
+
+_LONGEST_REASON: Final = "x" * TEXT_CHARS_MAX
+"""A reason counts towards an event's size. With a short one, a preview would accept a correction that is too large."""
 
 
 class DryRun:
@@ -187,7 +190,7 @@ class DryRun:
         self, term: str, changes: tuple[Change, ...] = (), amendments: tuple[Amendment, ...] = ()
     ) -> Result | None:
         """Apply a correction, or return its refusal."""
-        name = f"preview-{self._seq}", term, "operator:preview", "preview"
+        name = f"preview-{self._seq}", term, "operator:preview", _LONGEST_REASON
         correction: Correct | CorrectPlacements = Correct(*name, changes=changes)
         if amendments or self.since:
             correction = CorrectPlacements(*name, changes=changes, amendments=amendments, since=self.since)
@@ -197,7 +200,7 @@ class DryRun:
     def apply(self, term: str, correction: CorrectPlacements) -> Result | None:
         """Apply a correction that is based on `NO_CORRECTION`, or return its refusal."""
         command = correction._replace(
-            transaction_id=f"preview-{self._seq}", term=term, actor="operator:preview", reason="preview"
+            transaction_id=f"preview-{self._seq}", term=term, actor="operator:preview", reason=_LONGEST_REASON
         )
         return self._correct(command._replace(since=self.since))
 

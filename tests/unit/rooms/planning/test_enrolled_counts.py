@@ -123,3 +123,31 @@ def test_new_count_does_not_outdate_an_answer(office):
         office.send(f"Art,1,We 8-10,Medium,40,{count}\n", header=HEADER)
         seqs.update(asked.seq for asked in open_questions(office.campus.history, TERM, current_moment()))
     assert len(seqs) == 1
+
+
+@pytest.mark.parametrize("cells", ["40,11", "41,10"])
+def test_correction_near_the_size_limit_is_planned_in_halves(office, monkeypatch, cells):
+    def send(cells):
+        rows = "".join(f"Art,{hour},Mo {hour}-{hour + 1},Medium,{cells}\n" for hour in range(8, 20))
+        office.send(rows, header=HEADER)
+
+    send("40,10")
+    seq = office.campus.history.seq
+    trial = office.campus.copy().connect()
+    sizes = []
+    with monkeypatch.context() as patch:
+        patch.setattr("projections.rooms.decisions.corrections.check_event_size", sizes.append)
+        send(cells)
+    assert trial.event_types_after(seq).count("Corrected") == 1
+    office.campus.connect()
+    monkeypatch.setattr("projections.rooms.decisions.requested_changes.ENTRY_BYTES_MAX", sizes[-1] - 1)
+    send(cells)
+    assert (office.status, office.campus.event_types_after(seq).count("Corrected")) == (0, 2)
+
+
+def test_preview_says_that_counts_are_recorded(office):
+    office.send("Art,1,Mo 8-10,Medium,40,10\n", header=HEADER)
+    Path("list.csv").write_text(HEADER + "Art,1,Mo 8-10,Medium,40,11\n")
+    assert (
+        "One section has a new number of enrolled" in run_command("import", "list.csv", "--faculty", 1, "--yes").stdout
+    )
