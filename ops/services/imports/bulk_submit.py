@@ -220,7 +220,7 @@ class BulkSubmission:
             digest = import_digest(self._listed_requests, self.preview.options)
         earlier_id = self.preview.continuable.get(digest, "")
         if not faculty_ids:
-            self.repeated_import_id = earlier_id
+            self.repeated_import_id = "" if self.preview.enrolled_updates else earlier_id
             if earlier_id:  # it may have stopped just before its questions, which its undo must cover
                 self._attribution = Attribution(import_id=earlier_id)
             return 0

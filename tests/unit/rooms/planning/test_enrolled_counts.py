@@ -148,6 +148,6 @@ def test_correction_near_the_size_limit_is_planned_in_halves(office, monkeypatch
 def test_preview_says_that_counts_are_recorded(office):
     office.send("Art,1,Mo 8-10,Medium,40,10\n", header=HEADER)
     Path("list.csv").write_text(HEADER + "Art,1,Mo 8-10,Medium,40,11\n")
-    assert (
-        "One section has a new number of enrolled" in run_command("import", "list.csv", "--faculty", 1, "--yes").stdout
-    )
+    outcome = run_command("import", "list.csv", "--faculty", 1, "--yes")
+    assert "One section has a new number of enrolled" in outcome.stdout
+    assert "already imported" not in outcome.stderr
