@@ -60,6 +60,17 @@ class BookedRow(NamedTuple):
     def is_unchanged(self) -> bool:
         return self.agreement == Agreement.UNCHANGED
 
+    @property
+    def has_other_name(self) -> bool:
+        """Whether the booking has had none of the row's names, so that only an id or the times link them."""
+        if self.booking is None or self.is_unchanged:
+            return False
+        names = *self.row.names, *(name for _, name in self.row.former_keys)
+        known_keys = set[str]()
+        for version in map(self.booking.at, (self.booking.number, *self.booking.revision_seqs)):
+            known_keys.update(_name_keys_of(version), map(name_key, version.requirements.also))
+        return known_keys.isdisjoint(map(name_key, names))
+
 
 class BookedList(NamedTuple):
     """A faculty's requests under one list name. `sections` has the `name_key` of each name that they have had."""
@@ -88,8 +99,10 @@ class TermRequests:
         today = today or viewed_day(history)
         is_closed = history.terms[term].closed_seq is not None  # it has no coming meetings
         self.first_day = None if whole_term or is_closed else today
+        has_ended = self.calendar is not None and today > self.calendar.last
+        self.is_over = is_closed or has_ended
         # An import tells exams from classes by their coming meetings, so it must be one from before the term's end.
-        if self.calendar is not None and today > self.calendar.last:
+        if self.calendar is not None and has_ended:
             today = min(history.moment(self._state.last_change_seq).day, self.calendar.last)
         self._since = str(today)
         self._import_history = read_import_history(history, term)
@@ -104,8 +117,7 @@ class TermRequests:
         for booking in self._bookings.values():
             origin = booking.origin or Origin(booking.requirements)
             key = booking.faculty_id, origin.list_name
-            names = booking.name, origin.name, section_name(booking.sent_program, booking.requirements.group)
-            sections[key].update(map(name_key, (*names, *booking.registered_names)))
+            sections[key].update(_name_keys_of(booking))
             for (faculty_id, _), name in zip(origin.members[1:], booking.requirements.also, strict=False):
                 sections[faculty_id, origin.list_name].add(name_key(name))
             if origin.has_kept_rooms:
@@ -215,6 +227,12 @@ class TermRequests:
                 for name in (origin.name or booking.registered_names[0], *booking.requirements.also):
                     requests[_times_key(name, origin.times)].append(booking)
         return requests
+
+
+def _name_keys_of(booking: Booking) -> set[str]:
+    listed_name = booking.origin.name if booking.origin else ""
+    names = booking.name, listed_name, section_name(booking.sent_program, booking.requirements.group)
+    return set(map(name_key, (*names, *booking.registered_names)))
 
 
 def _times_key(name: str, requirements: Requirements) -> Hashable:

@@ -3,6 +3,7 @@
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import Final, NamedTuple
 
 from ops.diagnostic import Diagnostic
@@ -11,6 +12,7 @@ from ops.lists.request_import import RequestImport
 from ops.lists.request_rows import REQUEST_COLUMNS, SECTIONS
 from ops.lists.tables.columns import format_columns_option
 from ops.lists.tables.result_columns import ROOM_SEPARATOR, FileCopy, with_result_columns
+from ops.services.imports.later_lists import match_list
 from ops.services.imports.line_meetings import LineMeetings, select_line_meetings
 from ops.services.imports.list_reader import ReadOptions
 from ops.services.imports.list_readings import ListReadings
@@ -69,10 +71,9 @@ def copy_file_with_rooms(
     `describe` translates an import note.
     """
     source = read_candidate_tables(data, encoding=encoding)
-    readings = ListReadings(source, requests, faculties, options)
-    imported = readings.first
+    read = partial(ListReadings, source, requests, faculties)
+    imported, (matches, ambiguous) = match_list(read, options, is_term_over=requests.is_over)
     results = dict(_skipped_rows(imported, describe))
-    matches, ambiguous = readings.match_lines()
     for line, match in matches.items():
         if line in ambiguous:
             results[line] = "", translate("copy.ambiguous")

@@ -198,15 +198,16 @@ def test_departments_survive_an_export_and_reach_later_terms(campus):
     assert [room.departments for room in new.rooms[1:3]] == [("GEO",), ("MATH", "STAT")]
 
 
-def test_last_years_rooms_are_kept(campus):
+@pytest.mark.parametrize("dates", [("", ""), ("2035-09-03,2035-10-12", "2036-09-01,2036-10-10")])
+def test_last_years_rooms_are_kept(campus, dates):
     header = "CRN,Course,Students,Hours,Start Date,End Date"
-    send("11,BIO 1,20,Mo 8-10,2035-09-03,2035-10-12,M2\n", header=header + ",Room\n")
+    old, new = (text or "," for text in dates)
+    send(f"11,BIO 1,20,Mo 8-10,{old},M2\n12,GEO 1,20,We 8-10,{old},P\n", header=header + ",Room\n")
     run("term", "open", "Next", "--rooms", "rooms.csv", "--yes")
     run("term", "dates", "Next", "2036-09-01", "2036-10-10")
-    dates = "2036-09-01,2036-10-10"
     campus.connect("2036-06-01 09:00")
-    Path("fall.csv").write_text(f"{header}\n21,BIO 1,25,Tu 8-10,{dates}\n22,BIO 2,20,Mo 8-10,{dates}\n")
-    copy = run("allocations", "--term", TERM, "--into", "fall.csv", "--columns", "-,course,seats,hours,-,-")
-    Path("fall-rooms.csv").write_text(copy.stdout)
+    rows = f"21,BIO 1,25,Tu 8-10,{new}\n12,LAW 1,20,We 8-10,{new}\n11,GEO 1,20,Th 8-10,{new}\n"
+    Path("fall.csv").write_text(f"{header}\n{rows}")
+    Path("fall-rooms.csv").write_text(run("allocations", "--term", TERM, "--into", "fall.csv").stdout)
     outcome = run("import", "fall-rooms.csv", "--term", "Next", "--keep-rooms", "--faculty", 1, "--yes", "-o", "json")
-    assert [row["rooms"] for row in outcome.rows] == [["M2"], ["A"]]
+    assert [row["rooms"] for row in outcome.rows] == [["M2"], ["A"], ["P"]]
