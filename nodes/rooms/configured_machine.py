@@ -5,7 +5,6 @@ from zoneinfo import ZoneInfo
 
 from nodes.config.cluster import ClusterConfig, ConfigError
 from nodes.config.today import current_time, machine_uses_utc
-from projections.rooms.domain.break_names import check_break_name
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
 lazy from projections.rooms.domain.moment import date_of
@@ -36,8 +35,6 @@ def configured_calendars(config: ClusterConfig) -> dict[str, TermCalendar]:
     for term, dates in config.dates.items():
         try:
             calendars[term] = TermCalendar.from_plain(*dates)
-            for term_break in calendars[term].breaks:
-                check_break_name(term_break)
         except InvalidDates as error:
             raise ConfigError(f"dates.{term}", str(error)) from None
     return calendars

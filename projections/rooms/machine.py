@@ -36,6 +36,7 @@ from projections.rooms.decisions import (
 )
 from projections.rooms.decisions.attributed_commands import decide_attributed
 from projections.rooms.decisions.callers import identify_caller
+from projections.rooms.decisions.configured_breaks import refuse_misnamed_breaks
 from projections.rooms.decisions.directory_changes import decide_directory_change
 from projections.rooms.decisions.expected_values import refuse_unexpected_values
 from projections.rooms.decisions.reserve import DecisionSettings
@@ -172,6 +173,8 @@ class RoomsMachine:
         decision = self._dispatch(command, now_us, moment)
         if type(command) in (SetTermDates, SetTermRules, ChangeDirectory):
             decision = refuse_unexpected_values(self.inventory, command, decision)
+        if self.settings.calendars:
+            decision = refuse_misnamed_breaks(self.inventory, command, decision)
         return refuse_dates_without_zone(command, decision) if self.settings.is_zone_unknown else decision
 
     def _dispatch(self, command: Any, now_us: int, moment: Moment | None) -> Decision:

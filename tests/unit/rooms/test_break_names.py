@@ -5,15 +5,19 @@ from datetime import date
 
 import pytest
 
-from nodes.config.cluster import ConfigError, single_host_config
+from nodes.config.cluster import single_host_config
 from nodes.config.term_dates import TermDatesConfig
 from nodes.rooms.configured_machine import configured_calendars
-from projections.rooms.commands import SetTermDates
+from projections.rooms.commands import OpenTerm, Reserve, SetTermDates, SetTermRules, TermChangeResult
 from projections.rooms.decisions.term_dates import changed_calendar
+from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.term_calendar import Break, InvalidCalendar, TermCalendar
+from projections.rooms.machine import RoomsMachine
+from tests.unit.rooms.driver import Driver
 
 FRIDAY, SATURDAY = "2035-10-12", "2035-10-13"
 FALL = TermCalendar(date(2035, 9, 3), date(2035, 12, 14))
+ROOMS = Catalog.in_given_order([Room("A-1", "classroom", "A", 40)])
 
 
 def add_break(*fields, calendar=FALL):
@@ -78,8 +82,22 @@ def test_existing_break_keeps_its_name():
     assert len(add_break(SATURDAY, SATURDAY, "Fair", calendar=calendar).breaks) == 2
 
 
-def test_configured_break_with_hours_is_refused(tmp_path):
-    dates = TermDatesConfig(str(FALL.first), str(FALL.last), ((FRIDAY, FRIDAY, "2pm Convocation"),))
+@pytest.mark.parametrize(
+    "command",
+    [
+        OpenTerm("id", "T", ROOMS.rooms, "operator:ana"),
+        Reserve("id", 1, "Arts", 1, "Music", "T", 1, 0),
+        SetTermDates("id", "T", "operator:ana", last="2035-12-21"),
+        SetTermRules("id", "T", "operator:ana", lock_past=True),
+    ],
+    ids=lambda command: type(command).__name__,
+)
+def test_configured_name_only_prevents_the_opening_of_its_term(tmp_path, command):
+    dates = TermDatesConfig(str(FALL.first), str(FALL.last), ((FRIDAY, FRIDAY, "Friday follows Monday schedule"),))
     config = replace(single_host_config(tmp_path, cluster_id="campus", faculties=1), dates={"T": dates})
-    with pytest.raises(ConfigError, match="has hours"):
-        configured_calendars(config)
+    driver = Driver(RoomsMachine(ROOMS, calendars=configured_calendars(config)))
+    reason = driver.do(command).reason
+    assert "dates.T.pauses" in reason and reason.endswith("restart the servers")
+
+    assert isinstance(driver.do(SetTermDates("drop", "T", "operator:ana", drops=(FRIDAY,))), TermChangeResult)
+    assert getattr(driver.do(command), "code", None) is None
