@@ -102,7 +102,8 @@ def describe_lifecycle_steps(
                 signed = [translate(f"story.request_{booking.rejection.cause}", reason=reason)]
             case "Reserved" | "Denied":
                 _, classrooms, labs, is_partial, _, _, requirements = step.after.parameters
-                requested = request_in_words(translate, classrooms, labs, requirements, booking.calendar)
+                calendar = booking.calendar_for_event(step.seq)
+                requested = request_in_words(translate, classrooms, labs, requirements, calendar)
                 signed = [translate(f"{section}.{'fewer' if is_partial else 'asked'}", rooms=requested)]
                 if not (for_registrar and booking.confirmed_seq):
                     others = [translate("story.proposed", count=len(rooms)) if rooms else translate("story.denied")]

@@ -35,7 +35,9 @@ def find_moved_booking(booking: CheckedBooking, old: CheckedCalendar, new: Check
             is_wrong = bool(slots)
         else:
             is_in_force = bool(times) and not booking.is_released
-            is_wrong = is_in_force and _breaks_series(booking, old, day, new_day)
+            is_wrong = is_in_force and (
+                _breaks_series(booking, old, day, new_day) or _has_other_rooms(booking, old, day, new_day)
+            )
         if is_wrong:
             return f"is wrong on {day} or {new_day} after an exchange of days"
     return None
@@ -61,22 +63,36 @@ def _breaks_series(booking: CheckedBooking, calendar: CheckedCalendar, day: date
     return not is_in_range(new_day) if has_meeting else is_in_range(new_day) and not is_in_range(day)
 
 
+def _has_other_rooms(booking: CheckedBooking, calendar: CheckedCalendar, day: date, new_day: date) -> bool:
+    """Return whether a meeting's rooms are those of neither meeting of its weekday around its new date."""
+
+    def rooms_on(one_day: date) -> set[object]:
+        times = booking.times & (calendar.class_days if one_day != day else -1)
+        return {room for room, room_times in booking.rooms.items() if _slots_on(room_times & times, calendar, one_day)}
+
+    nearby_days = [other for other in _nearby_days(calendar, day, new_day) if other not in calendar.partners]
+    nearby_rooms = [rooms for rooms in map(rooms_on, nearby_days) if rooms]
+    return len(nearby_rooms) > 1 and bool(rooms_on(day)) and rooms_on(day) not in nearby_rooms
+
+
 def find_moved_closure(times: int, old: CheckedCalendar, new: CheckedCalendar) -> str | None:
     """Check that a closure keeps its dates, unless it recurs every week."""
     for day, new_day in new_dates(old, new).items():
         slots = _slots_on(times, old, day)
         if slots == _slots_on(times, old, new_day):
             continue
-        weekday = old.partners.get(day, day).weekday()
-        nearby_days = (new_day + timedelta(offset) for offset in range(-7, 8))
-        nearby_slots = [
-            _slots_on(times, old, other)
-            for other in nearby_days
-            if other in old and other not in (day, new_day) and old.partners.get(other, other).weekday() == weekday
-        ]
+        nearby_slots = [_slots_on(times, old, other) for other in _nearby_days(old, day, new_day)]
         if nearby_slots and slots not in nearby_slots:
             return f"is closed on another date than before, {day} or {new_day}, after an exchange of days"
     return None
+
+
+def _nearby_days(calendar: CheckedCalendar, day: date, new_day: date) -> list[date]:
+    """Return the other dates within a week of `new_day` that have the classes of the same weekday as `day`."""
+    weekday = calendar.partners.get(day, day).weekday()
+    days = (new_day + timedelta(offset) for offset in range(-7, 8))
+    other_days = [other for other in days if other in calendar and other not in (day, new_day)]
+    return [other for other in other_days if calendar.partners.get(other, other).weekday() == weekday]
 
 
 def _slots_on(times: int, calendar: CheckedCalendar, day: date) -> int:

@@ -8,8 +8,9 @@ from typing import Final
 
 from projections.rooms.commands import CorrectPlacements, Reserve
 from projections.rooms.directory.format_levels import SEVENTH_LEVEL
-from projections.rooms.domain.meeting_times import is_weekly
+from projections.rooms.domain.meeting_times import is_weekly, spans_of
 from projections.rooms.domain.periods import Times
+from projections.rooms.domain.requested_dates import listed_dates
 from projections.rooms.domain.requirements import DatedSpan, Requirements
 from projections.rooms.domain.series import Series
 from projections.rooms.domain.series_requirements import with_series
@@ -34,6 +35,13 @@ def only_cancels_or_restores(old: Requirements, new: Requirements, calendar: Ter
     if any(getattr(old, name) != getattr(new, name) for name in _FIXED_FIELDS):
         return False
     return _planned_meetings(old, calendar) == _planned_meetings(new, calendar)
+
+
+def is_misplaced_by_exchange(requirements: Requirements, calendar: TermCalendar | None) -> bool:
+    """Return whether a denial's stored times no longer mean its listed dates, because days were exchanged since."""
+    if calendar is None or not requirements.dates or is_weekly(requirements.times):
+        return False
+    return listed_dates(calendar, spans_of(requirements.times), is_series=False) != requirements.dates
 
 
 def without_cancelled_dates(command: Reserve, term: Term) -> Reserve:

@@ -11,7 +11,11 @@ from es.limits import ENTRY_BYTES_MAX
 from projections.rooms import commands
 from projections.rooms.commands import Amendment, CorrectPlacements, PlacementChange
 from projections.rooms.decisions.amendments import apply_amendment
-from projections.rooms.decisions.denied_classes import may_amend_denial, only_cancels_or_restores
+from projections.rooms.decisions.denied_classes import (
+    is_misplaced_by_exchange,
+    may_amend_denial,
+    only_cancels_or_restores,
+)
 from projections.rooms.decisions.field_validation import (
     bad_field_reason,
     bad_periods_reason,
@@ -339,6 +343,9 @@ class RequestedChanges:
         if section.is_spread:
             requirements = self._with_new_headcount(section, requirements, amendment)
         _check_values(requirements)
+        if section.is_denied and is_misplaced_by_exchange(section.fit, calendar):
+            message = f"{section.label} was denied before the term's dates changed; request its rooms again first"
+            raise CorrectionRefused(commands.UNKNOWN_TRANSACTION, message)
         if section.is_denied and not only_cancels_or_restores(section.fit, requirements, calendar):
             message = f"{section.label} was denied; only single meetings of it can be cancelled or restored"
             raise CorrectionRefused(commands.UNKNOWN_TRANSACTION, message)

@@ -433,6 +433,10 @@ def parse_break(fields: Sequence[str]) -> Break:
     return Break(parse_date(first), parse_date(last), name, *map(parse_date, classes_meet_on))
 
 
+def exchanges_of(calendar: TermCalendar | None) -> tuple[tuple[date, date], ...]:
+    return () if calendar is None else calendar.exchanges
+
+
 def times_within_term(calendar: TermCalendar | None, times: Times, class_days_only: bool = False) -> Times:
     """Return the part of `times` that takes effect: that within the term and, optionally, outside its breaks."""
     if calendar is None:

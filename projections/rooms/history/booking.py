@@ -8,7 +8,7 @@ from projections.rooms.domain.dated_times import DatedTimes, times_on
 from projections.rooms.domain.effects import BookingEffect, BookingState, effect_between, state_class_for
 from projections.rooms.domain.ended_meetings import with_altered_past
 from projections.rooms.domain.headcount import times_without_room, uses_headcount
-from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.meeting_times import Hours, is_weekly
 from projections.rooms.domain.moment import meetings_after
 from projections.rooms.domain.origin import Origin, differ_only_in_counts, question_texts
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
@@ -22,7 +22,7 @@ from projections.rooms.domain.requirements import (
     section_name,
     shown_program,
 )
-from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
+from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, exchanges_of
 from projections.rooms.domain.term_rules import REQUESTER_ROLE, Rejection
 from projections.rooms.history.columns import CLOSED, CONFIRMED, DENIED, HELD, RELEASED, RESULTS, RequestColumns
 from projections.rooms.history.records import MoveRecord, RequestParameters, TermRoomHistory
@@ -141,7 +141,25 @@ class Booking:
 
     @property
     def calendar(self) -> TermCalendar | None:
-        return self.term.calendar_at(self.seq)
+        """The calendar that gives its stored times their dates."""
+        calendar = self.term.calendar_at(self.seq)
+        if not self.ended_seq or self.state == DENIED:
+            return calendar
+        # A booking that has ended does not prevent an exchange of days, which must not move it to the other date.
+        last_calendar = self.calendar_for_event(self.ended_seq)
+        if last_calendar is calendar:
+            return calendar
+        is_dated = self.requirements.hours and not is_weekly(self.hours)
+        # The meetings that a released series has kept still follow the term.
+        return calendar if self.past_placements and not is_dated else last_calendar
+
+    def calendar_for_event(self, seq: int) -> TermCalendar | None:
+        """Return the calendar for the times that an earlier event stored: the term's, unless days were exchanged."""
+        calendar = self.term.calendar_at(self.seq)
+        former_calendar = self.term.calendar_at(seq)
+        if calendar is None or calendar.exchanges == exchanges_of(former_calendar):
+            return calendar
+        return former_calendar or calendar.without_breaks()
 
     @property
     def parameters(self) -> RequestParameters:
@@ -155,16 +173,18 @@ class Booking:
         """Keep a denied request on the dates that it asked for. It has no room, so it does not prevent an exchange."""
         requirements = parameters.fit
         calendar = self.calendar
-        # The stated dates do not describe a series that was edited.
-        if requirements is None or calendar is None or requirements.series or requirements.cancelled:
+        if requirements is None or calendar is None:
             return parameters
-        former_calendar = self.term.calendar_at(self.number)
-        if calendar.exchanges == (former_calendar.exchanges if former_calendar else ()):
+        if calendar.exchanges == exchanges_of(self.term.calendar_at(self.number)):
+            return parameters
+        # The stated dates do not describe a weekly series that was edited.
+        if is_weekly(requirements.times) and (requirements.series or requirements.cancelled):
             return parameters
         try:
-            return parameters._replace(fit=resolve_dates(requirements, calendar))
+            resolved = resolve_dates(requirements, calendar)
         except InvalidDates:  # the term no longer has those dates
             return parameters
+        return parameters._replace(fit=resolved._replace(series=requirements.series, cancelled=requirements.cancelled))
 
     @property
     def requirements(self) -> Requirements:

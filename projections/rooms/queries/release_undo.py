@@ -7,6 +7,7 @@ from projections.rooms.domain.ended_meetings import meetings_ending_in, times_be
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.partial_undo import without_changes_during
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
+from projections.rooms.domain.term_calendar import exchanges_of
 from projections.rooms.events import Reinstated, Released
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.columns import CONFIRMED
@@ -35,6 +36,10 @@ class BookedAgain(UndoRefused):
     """Raised if the request with the number `conflict` has taken the place of a released booking."""
 
 
+class DaysExchanged(UndoRefused):
+    """Raised if event `conflict` has added, changed or removed an exchange of days since a release."""
+
+
 def release_step_at(history: RequestHistory, seq: int) -> BookingStep | None:
     """Return the step of event `seq` if that is a release or a reinstatement."""
     if 0 < seq <= history.seq and history.event_type(seq) in RELEASE_EVENTS:
@@ -44,7 +49,9 @@ def release_step_at(history: RequestHistory, seq: int) -> BookingStep | None:
 
 def can_undo_release(booking: Booking) -> bool:
     """Return whether a booking's release can be undone, provided that its rooms are still available."""
-    return booking.has_reversible_release and booking.term.closed_seq is None and _find_replacement(booking) is None
+    if not booking.has_reversible_release or booking.term.closed_seq is not None:
+        return False
+    return _find_later_exchange(booking) is None and _find_replacement(booking) is None
 
 
 def inverse_of_release(step: BookingStep, actor: str, reason: str, now: Moment | None = None) -> Reinstate:
@@ -66,6 +73,12 @@ def inverse_of_release(step: BookingStep, actor: str, reason: str, now: Moment |
             f"event {step.seq} cannot be undone: {replacement.name} was booked again; "
             f"release that booking ({replacement.transaction_id}) first",
             replacement.number,
+        )
+    if (exchange_seq := _find_later_exchange(booking)) is not None:
+        raise DaysExchanged(
+            f"event {step.seq} cannot be undone: event {exchange_seq} has changed the term's exchanged days; "
+            "request the rooms again instead",
+            exchange_seq,
         )
     command = Reinstate(booking.transaction_id, booking.faculty_id, actor, reason, step.seq)
     released = booking.to_state()
@@ -123,6 +136,14 @@ def _current_booking(step: BookingStep) -> Booking:
 def _period_since(step: BookingStep, now: Moment | None) -> Times:
     history = step.after.history
     return times_between(history.moment(step.seq), now, step.after.term.calendar_at(history.seq))
+
+
+def _find_later_exchange(released: Booking) -> int | None:
+    """Return the first event that changed the term's exchanges after a release. The servers forget it then."""
+    term = released.term
+    exchanges = exchanges_of(term.calendar_at(released.ended_seq))
+    later_seqs = (seq for seq in term.date_change_seqs if seq > released.ended_seq)
+    return next((seq for seq in later_seqs if exchanges_of(term.calendar_at(seq)) != exchanges), None)
 
 
 def _find_replacement(released: Booking) -> Booking | None:

@@ -227,6 +227,7 @@ AUDITED_OBSTACLES = [
     (TUESDAY, lambda campus: campus.book("Botany", MONDAYS, last=HOLIDAY), "range", HOLIDAY),
     (SATURDAY, lambda campus: campus.book("Botany", MONDAYS, weeks=["9-15"], skips_breaks=True), "range", SATURDAY),
     (TUESDAY, lambda campus: campus.correct(closes=("A-3",), first=TUESDAY), "EXCHANGE_CLOSURE", TUESDAY),
+    (SATURDAY, lambda campus: move(campus, "2026-11-02"), "changed", HOLIDAY),
     (TUESDAY, begin_holiday, "EXCHANGE_PAST", HOLIDAY),
 ]
 OTHER_OBSTACLES = [
@@ -236,7 +237,6 @@ OTHER_OBSTACLES = [
     (TUESDAY, lambda campus: amend(campus, TUESDAY, seats=35), "changed", HOLIDAY),
     ("2026-10-17", lambda campus: move(campus, "2026-10-14"), "changed", HOLIDAY),
     (TUESDAY, lambda campus: move(campus, TUESDAY, "2026-10-16"), "changed", HOLIDAY),
-    (SATURDAY, lambda campus: move(campus, "2026-11-02"), "changed", HOLIDAY),
     (SATURDAY, lambda campus: amend(campus, "2026-11-02", hours=at("MO 12:00-14:00")), "changed", HOLIDAY),
     (SATURDAY, lambda campus: amend(campus, "2026-11-02", accounts=("eva@example.edu",)), "changed", HOLIDAY),
 ]
@@ -318,6 +318,14 @@ def test_denied_request_keeps_its_date(fields):
     assert isinstance(campus.do(exchange_command(TUESDAY)), TermChangeResult)
     [denied] = campus.history.bookings_with_id("Exam")
     assert [str(each.day) for each in denied.dated_times(Times.of(denied.hours)).occurrences()] == [TUESDAY]
+
+
+def test_denied_class_is_not_edited_on_the_other_date():
+    campus = FallCampus(40)
+    campus.reserve("Exam", 2, 0, term=TERM, fit=Requirements(dates=((TUESDAY, 480, 600), ("2026-10-20", 480, 600))))
+    campus.do(exchange_command(TUESDAY))
+    refusal = campus.correct(amendments=(Amendment(1, "Exam", cancels=True),), first="2026-10-20", last="2026-10-20")
+    assert "request its rooms again" in refusal.reason
 
 
 def test_past_day_can_be_exchanged_without_bookings():

@@ -34,7 +34,13 @@ from ops.web.views.localization import blocking_request, redirect_with_refusal, 
 from projections.rooms.commands import NOT_FREE, OVERTAKEN, RELEASED, DetailedReason, Reinstate, Release, Result
 from projections.rooms.domain.moment import Moment
 from projections.rooms.history.booking import BookingStep
-from projections.rooms.queries.release_undo import AlreadyUndone, BookedAgain, IrreversibleRelease, release_step_at
+from projections.rooms.queries.release_undo import (
+    AlreadyUndone,
+    BookedAgain,
+    DaysExchanged,
+    IrreversibleRelease,
+    release_step_at,
+)
 from projections.rooms.queries.undo import MeetingsEnded, UndoRefused, is_made_by, meetings_ended_since
 from projections.rooms.queries.visibility import lecturers_who_read_reason
 
@@ -146,6 +152,8 @@ def _render_refused_undo(request: Request, step: BookingStep, refusal: UndoRefus
             key = "already_undone"
         case IrreversibleRelease():
             key = "before_upgrade"
+        case DaysExchanged():
+            key = "days_exchanged"
         case BookedAgain():
             key = "booked_again"
         case _:

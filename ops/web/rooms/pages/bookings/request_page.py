@@ -156,7 +156,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
                 reason,
                 translate.language,
                 lists_rooms=False,
-                calendar=schedule.when.calendar,
+                calendar=booking.calendar_for_event(booking.number),
                 was_confirmed=bool(booking.confirmed_seq),
             ),
             "why_ended": translated_reason(ending.reason or "", translate) if ending else "",

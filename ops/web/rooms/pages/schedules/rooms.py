@@ -407,8 +407,9 @@ def _allocation_reason(follower: LogFollower, booking: Booking, cell: RoomCell, 
             changes = "; ".join(step_sentences(step, translate))
             return f"{changes}: {translated_reason(step.reason, translate)}" if step.reason else changes
     explanation = build_explanation(follower.history, booking.number)
+    calendar = booking.calendar_for_event(booking.number)
     return result_reason_in_words(
-        explanation, translate.language, calendar=booking.calendar, was_confirmed=bool(booking.confirmed_seq)
+        explanation, translate.language, calendar=calendar, was_confirmed=bool(booking.confirmed_seq)
     )
 
 
