@@ -12,8 +12,7 @@ from ops.text.dates import date_limits_in_words, date_range_in_words
 from ops.text.placements import append_date_limits, closures_in_words
 from ops.text.translations import Translations
 from projections.rooms.domain.catalog import Room
-from projections.rooms.domain.displayed_times import displayed_span
-from projections.rooms.domain.meeting_times import SLOTS_A_DAY, format_time_of_day
+from projections.rooms.domain.meeting_times import format_time_of_day
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.real_week import weekday_code
 from projections.rooms.domain.term_calendar import TermCalendar
@@ -23,6 +22,7 @@ from projections.rooms.queries.request_schedules import BookedTimes, limited_clo
 from projections.rooms.queries.room_lookup import find_name_in_term
 from projections.rooms.queries.timetable import (
     Meeting,
+    displayed_meeting,
     listed_names,
     meeting_dates,
     program_names,
@@ -96,10 +96,8 @@ def timetable_row(
     requirements = requirements_of(history, meeting, seq)
     also = "; ".join(requirements.also)
     details = dict(requirements.details)
-    if dated_times and meeting.day is not None:
-        start, _, weeks = displayed_span(dated_times.stored.spans[0], dated_times.calendar)
-        meeting = meeting._replace(day=start // SLOTS_A_DAY, weeks=weeks)
-    return {**meeting_export_row(meeting), **non_empty_fields(also=also, dates=dates, details=details)}
+    row = meeting_export_row(displayed_meeting(history, meeting, seq))
+    return {**row, **non_empty_fields(also=also, dates=dates, details=details)}
 
 
 def dated_meeting_row(history: RequestHistory, term: str, meeting: DatedMeeting, room: Room | None) -> dict[str, Any]:

@@ -4,13 +4,15 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement
+from projections.rooms.domain.displayed_times import real_periods
 from projections.rooms.domain.requirements import section_name
 
 
 def times_json_fields(dated_times: DatedTimes) -> dict[str, Any]:
-    """Return `times`, a list of weekly hours and weeks as in `log export`, and `days`, every date that they touch."""
+    """Return `times`, a list of real weekly hours and weeks, and `days`, every date that they touch."""
     days = dict.fromkeys(str(occurrence.day) for occurrence in dated_times.occurrences())
-    return {"times": [period.texts() for period in dated_times.periods], "days": list(days)}
+    periods = (real for stored in dated_times.periods for real in real_periods(stored, dated_times.calendar))
+    return {"times": [period.texts() for period in periods], "days": list(days)}
 
 
 def placement_fields(placements: Iterable[RoomPlacement], unplaced_dates: DatedTimes | None) -> list[dict[str, Any]]:

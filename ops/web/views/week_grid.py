@@ -12,6 +12,7 @@ from ops.web.views.links import booking_url, url_with_query
 from ops.web.views.repetitions import WEEKLY
 from projections.rooms.domain.catalog import LAB, Room
 from projections.rooms.domain.dated_times import DatedTimes
+from projections.rooms.domain.displayed_times import displayed_span
 from projections.rooms.domain.meeting_times import ALL_WEEKS, DAYS, SLOT_MINUTES, SLOTS_A_DAY
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.real_week import next_weekday
@@ -144,16 +145,19 @@ def mark_closed_periods(
 ) -> Iterator[GridBlock]:
     """Mark the free periods of a room's weekday during which it is closed in any week."""
     midnight = day * SLOTS_A_DAY
-    spans = [span for span in closure.when.times.spans if span[0] // SLOTS_A_DAY == day] if closure else []
+    stored_spans = closure.when.times.spans if closure else ()
+    calendar = closure.when.calendar if closure else None
+    spans = sorted((displayed_span(span, calendar)[:2], span) for span in stored_spans)
+    spans = [(hours, span) for hours, span in spans if hours[0] // SLOTS_A_DAY == day]
     for block in blocks:
         minute = block.start
-        for start, end, weeks in spans if block.is_free else ():
+        for (start, end), span in spans if block.is_free else ():
             first = max(SLOT_MINUTES * (start - midnight), minute)
             last = min(SLOT_MINUTES * (end - midnight), block.end)
-            if closure and first < last:
+            if first < last:
                 if minute < first:
                     yield GridBlock(minute, first)
-                dated_times = DatedTimes(Times(((start, end, weeks),)), (start, end, ALL_WEEKS), closure.when.calendar)
+                dated_times = DatedTimes(Times((span,)), (span[0], span[1], ALL_WEEKS), calendar)
                 yield GridBlock(
                     first,
                     last,

@@ -7,8 +7,9 @@ from functools import reduce
 from operator import or_
 
 from projections.rooms.domain.meeting_times import ALL_WEEKS, Hours, Span, hours_from_spans, is_weekly, spans_of
+from projections.rooms.domain.periods import Period, Times
 from projections.rooms.domain.requested_dates import merged_spans, weekly_summary
-from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.requirements import Assignments, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 
 
@@ -29,6 +30,22 @@ def displayed_times(times: Hours, calendar: TermCalendar | None) -> Hours:
     spans = spans_of(times)
     displayed = tuple(displayed_span(span, calendar) for span in spans)
     return times if displayed == spans else hours_from_spans(merged_spans(displayed), is_weekly(times))
+
+
+def real_periods(period: Period, calendar: TermCalendar | None) -> tuple[Period, ...]:
+    """Restate a stored period exactly, for programs that expand its weekdays and weeks to dates."""
+    if calendar is None or not calendar.exchanges:
+        return (period,)
+    stored_times = Times.of(period.times)
+    real_times = Times.of_spans(calendar.exchange_spans(stored_times.spans))
+    return (period,) if real_times == stored_times else real_times.periods()
+
+
+def real_assignments(requirements: Requirements, calendar: TermCalendar | None) -> Assignments:
+    assignments = []
+    for account, hours, weeks in requirements.assignments:
+        assignments += [(account, *period) for period in real_periods(Period(hours, weeks), calendar)]
+    return tuple(assignments)
 
 
 def exported_hours(requirements: Requirements, calendar: TermCalendar | None) -> Hours:

@@ -17,7 +17,13 @@ from projections.rooms.domain.meeting_times import (
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import is_single_date, resolve_dates
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, parse_date
+from projections.rooms.domain.term_calendar import (
+    InvalidDates,
+    TermCalendar,
+    parse_date,
+    requested_times,
+    times_within_term,
+)
 from projections.rooms.domain.term_rules import TermRules
 
 SUGGESTIONS_MAX: Final = 3
@@ -86,6 +92,8 @@ class TeachingHours:
                 shifted_requirements = _shift_requirements(fit, hours, calendar)
             except InvalidDates:
                 continue
+            if moves_into_break(fit.times, shifted_requirements.times, calendar):
+                continue
             if (room := free_room(shifted_requirements)) is not None:
                 suggested_hours.append(hours)
                 suggestions.append(OtherTime(shifted_requirements.times, room))
@@ -122,6 +130,18 @@ class TeachingHours:
                 yield tuple(time + days * SLOTS_A_DAY + slot_shift for time in hours)
 
 
+def moves_into_break(old: Hours, new: Hours, calendar: TermCalendar | None) -> bool:
+    """Return whether other times would take place in a break, although the request's own do not."""
+    if calendar is None or is_weekly(new):
+        return False
+
+    def meets_in_break(hours: Hours) -> bool:
+        times = requested_times(calendar, hours)
+        return times != times_within_term(calendar, times, class_days_only=True)
+
+    return meets_in_break(new) and not meets_in_break(old)
+
+
 def _meetings_by_day(hours: Hours) -> Iterator[tuple[int, int, int]]:
     """Yield each meeting's weekday, and its start and end in slots since midnight."""
     for start, end in meetings(hours):
@@ -141,7 +161,7 @@ def _is_within(hours_by_day: dict[int, tuple[int, int]], day: int, start: int, e
 
 def _shift_requirements(requirements: Requirements, hours: Hours, calendar: TermCalendar | None) -> Requirements:
     """Return a request with all its meetings shifted to `hours`. Raises InvalidDates."""
-    if not requirements.has_extended_fields or (calendar is None and not requirements.schedule):
+    if calendar is None and not requirements.schedule:
         return requirements._replace(hours=hours)
     days = hours[0] // SLOTS_A_DAY - requirements.hours[0] // SLOTS_A_DAY
     minutes = (hours[0] - requirements.hours[0] - days * SLOTS_A_DAY) * SLOT_MINUTES

@@ -15,7 +15,7 @@ from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.requested_dates import is_single_date, resolve_dates, span_on_date
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.taken_dates import TakenDate, may_have_taken_dates
-from projections.rooms.domain.term_calendar import InvalidDates, Occurrence
+from projections.rooms.domain.term_calendar import InvalidDates, Occurrence, exchanges_of
 from projections.rooms.history.columns import CONFIRMED, HELD
 from projections.rooms.history.records import OccupiedRoom
 from projections.rooms.history.store import RequestHistory
@@ -23,7 +23,7 @@ from projections.rooms.policies.base import RoomSelection
 from projections.rooms.policies.best_fit import available_rooms, best_fit, catalog_index, rooms_suitable_for
 from projections.rooms.policies.departments import preferred_department_rooms
 from projections.rooms.policies.fewest_rooms import choose_by_fit
-from projections.rooms.policies.other_times import TeachingHours
+from projections.rooms.policies.other_times import TeachingHours, moves_into_break
 from projections.rooms.policies.planned import planned_room
 from projections.rooms.queries.clashes import classes_of
 from projections.rooms.queries.explanations import (
@@ -210,7 +210,7 @@ class _Remedies:
         requirements = self._requirements._replace(hours=hours)
         if self._now is not None and hours != self._requirements.hours:
             requirements = without_ended_meetings(requirements, self._calendar, self._now)
-        if requirements.schedule or requirements.since:
+        if requirements.schedule or requirements.since or (requirements.weeks and exchanges_of(self._calendar)):
             try:
                 requirements = resolve_dates(requirements, self._calendar)
             except InvalidDates:  # no meeting falls within its dates, so test the hours in all of its weeks
@@ -338,7 +338,7 @@ class _Remedies:
 
     def _first_free_room(self, requirements: Requirements) -> str | None:
         times = self._times_at(requirements.hours)
-        if self._is_over(times):
+        if self._is_over(times) or moves_into_break(self._times, times, self._calendar):
             return None
         rooms = self._choose_rooms(requirements, self._occupancy.free_rooms(self._faculty_id, times))
         return rooms[0] if rooms and not self._instructors_times.overlaps(Times.of(times)) else None

@@ -6,6 +6,7 @@ from typing import Final, NamedTuple
 
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.dated_times import DatedTimes
+from projections.rooms.domain.displayed_times import displayed_span
 from projections.rooms.domain.meeting_times import (
     ALL_WEEKS,
     SLOT_MINUTES,
@@ -143,6 +144,19 @@ def meeting_dates(history: RequestHistory, meeting: Meeting, seq: int | None = N
     hours = start, start + meeting.minutes // SLOT_MINUTES
     weekly_hours = hours if is_weekly(booking.hours) else restrict_to_weeks(hours, ALL_WEEKS)
     return DatedTimes(Times.of(restrict_to_weeks(hours, meeting.weeks)), weekly_hours, booking.calendar)
+
+
+def displayed_meeting(history: RequestHistory, meeting: Meeting, seq: int | None = None) -> Meeting:
+    """Restate a meeting of `weekly_timetable` as in `displayed_times`. The result does not suit `meeting_dates`."""
+    if meeting.day is None or not meeting.weeks:
+        return meeting
+    dated_times = meeting_dates(history, meeting, seq)
+    start, _, weeks = displayed_span(dated_times.stored.spans[0], dated_times.calendar)
+    return meeting._replace(day=start // SLOTS_A_DAY, weeks=weeks)
+
+
+def displayed_timetable(history: RequestHistory, meetings: Iterable[Meeting]) -> list[Meeting]:
+    return sorted((displayed_meeting(history, meeting) for meeting in meetings), key=_sort_key)
 
 
 def further_names(history: RequestHistory, meeting: Meeting) -> Sequence[str]:

@@ -9,6 +9,7 @@ from types import SimpleNamespace
 import pytest
 
 from ops.config.time_zone import now
+from ops.services.bookings.denials import remedy_requirements
 from ops.services.calendars.calendar_files import render_dated_calendar, render_weekly_calendar
 from ops.services.calendars.calendar_sections import select_sections
 from ops.text.translations import get_translations
@@ -17,11 +18,16 @@ from ops.web.views.booking_advice import stored_weekly_hours
 from ops.web.views.booking_form import FIELDS, BookingForm, form_values_of, form_values_of_continuation
 from ops.web.views.booking_limits import BookingLimits
 from projections.rooms.commands import SetTermDates
-from projections.rooms.domain.meeting_times import parse_meeting_times
+from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.periods import Times
+from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.term_rules import FACULTY_ROLE, TermRules
 from projections.rooms.queries.availability import Availability
+from projections.rooms.queries.explanations import build_explanation
+from projections.rooms.queries.release_undo import can_undo_release
+from projections.rooms.queries.shortfalls import remedies_for_lost_room, shortfall_of
 from tests.laws.campus import NEW_VERSION, OPEN_TERM, TERM, opened_campus, run_command
 from tests.unit.ops.commands.rooms.calendar_parser import displayed_meetings, events_of
 from tests.unit.ops.web.dated_site import Site
@@ -272,3 +278,86 @@ def test_the_chat_lists_each_meeting_of_the_next_seven_days(term):
     cache = ProgramScheduleCache(SimpleNamespace(history=term.campus.history), map_builder, ())
     expected = [f"{day:%A %-d}" for day in term.mondays if 0 <= (day - today).days < 7]
     assert [day.name for day in cache.get_schedule("Art", ENGLISH).now] == expected
+
+
+def days_in_periods(periods):
+    """Expand exported hours and weeks as a program would that knows only the term's first day."""
+    spans = (
+        span
+        for period in periods
+        for span in Times.during([(parse_meeting_times(period["hours"]), parse_week_ranges(period["weeks"]))]).spans
+    )
+    return sorted(meeting.day for meeting in TermCalendar(FIRST, LAST).occurrences(Times.of_spans(spans)))
+
+
+def test_exported_periods_have_real_dates(term, tmp_path):
+    term.request("Art", "Mo 8-9")
+    term.run("change", "Art", "--on", term.day, "--account", "eva@example.edu")
+    term.run("room", "close", "Small", "--move", "--on", term.day, "--reason", "leak")
+    [art] = run_command("allocations", "-o", "json").rows
+    assert len(art["placements"]) == 2
+    for placement in art["placements"]:
+        assert list(map(str, days_in_periods(placement["times"]))) == placement["days"]
+    [request] = Site(term.campus.driver, tmp_path).api("/requests")["requests"]
+    assert days_in_periods(request["assignments"]) == [term.day]
+
+
+def test_explain_exports_real_weeks_and_offers_no_holiday(term):
+    term.request("Talk", f"{term.day} 8-18", rooms=3)
+    term.request("Denied", f"{term.weekday} 8-18", "--weeks", term.week, rooms=3, status=1)
+    [explanation] = run_command("explain", "Denied", "-o", "json").rows
+    assert re.findall(r"MO 08:00", str(explanation)) == []
+
+    term.request("Fair", "2037-02-18 8-18", rooms=3)
+    term.request("Wednesday", "We 8-18", "--weeks", 7, rooms=3, status=1)
+    remedies = remedies_for_lost_room(term.campus.history, term.booking("Wednesday").number, FIRST)
+    offered = {
+        meeting.day for each in remedies for meeting in TermCalendar(FIRST, LAST).occurrences(Times.of(each.hours))
+    }
+    assert offered and offered.isdisjoint({HOLIDAY, term.day})
+
+
+def test_the_typical_week_shows_a_single_date_under_its_own_weekday(term, tmp_path):
+    term.request("Talk", f"{term.day} 9-10")
+    term.run("room", "close", "Small", "--on", term.day, "--during", f"{term.weekday} 11-12", "--reason", "leak")
+    week = Site(term.campus.driver, tmp_path).text(f"/aulas/semana?periodo={TERM}&aula=Small&vista=tipica")
+    monday = week[week.index("Mon day") :].partition("Tue sday")[0]
+    assert "Talk" in week and "Talk" not in monday and "11:00" not in monday
+
+
+@pytest.mark.parametrize("when", [(f"{TUESDAY} 9-10",), ("Tu 9-10", "--weeks", 7)])
+def test_denied_and_released_requests_keep_their_date(when, tmp_path):
+    with opened_campus(setup=[OPEN_TERM]) as campus:
+        campus.driver.do(SetTermDates("first", TERM, "operator:ana", str(FIRST), str(LAST)))
+        for name in ("Released", "Denied"):
+            run_command("request", name, 3, 0, "--faculty", 1, "--transaction-id", name, "--when", *when)
+        assert not run_command("release", "Released", "--faculty", 1, "--reason", "ill").status
+        release_seq = campus.history.seq
+        term = ExchangedTerm(campus, TUESDAY)
+
+        site = Site(campus.driver, tmp_path)
+        for name in ("Released", "Denied"):
+            assert term.days(name) == [TUESDAY]
+            for text in (term.run("explain", name), site.text(f"/solicitudes/{term.booking(name).number}")):
+                assert "February 16" not in text
+        assert "exchanged days" in term.run("room", "undo", release_seq, "--reason", "no", status=1)
+        assert not can_undo_release(term.booking("Released"))
+
+
+def test_a_denied_row_is_booked_on_its_own_date():
+    with opened_campus(setup=[OPEN_TERM]) as campus:
+        campus.driver.do(SetTermDates("first", TERM, "operator:ana", str(FIRST), str(LAST)))
+        run_command("request", "Fair", 3, 1, "--faculty", 1, "--transaction-id", "Fair", "--when", f"{TUESDAY} 9-10")
+        Path("list.csv").write_text(f"Course,Section,Hours,Start Date,End Date\nTalk,1,9-10,{TUESDAY},{TUESDAY}")
+        assert run_command("import", "list.csv", "--faculty", 1, "--yes").status
+        run_command("release", "Fair", "--faculty", 1, "--reason", "rain")
+        term = ExchangedTerm(campus, TUESDAY)
+
+        denial = term.booking("Talk")
+        reason = build_explanation(campus.history, denial.number)
+        [remedy] = shortfall_of(campus.history, denial.number, reason).remedies
+        offered = resolve_dates(remedy_requirements(campus.history, denial, remedy), denial.calendar)
+        assert [meeting.day for meeting in denial.calendar.occurrences(Times.of(offered.times))] == [TUESDAY]
+        assert "February 16" not in term.run("import", "list.csv", "--faculty", 1, "--yes", "--again")
+        [talk] = campus.history.bookings(TERM, ["confirmed"])
+        assert talk.meetings_on(TUESDAY) and not talk.meetings_on(HOLIDAY)

@@ -33,9 +33,10 @@ from ops.text.timeline import LifecycleStep, describe_lifecycle_steps
 from ops.text.translations import get_translations
 from ops.text.why_not import explain_why_not
 from projections.rooms.domain.dated_times import RoomPlacement
-from projections.rooms.domain.displayed_times import displayed_times
+from projections.rooms.domain.displayed_times import displayed_times, real_assignments
 from projections.rooms.domain.meeting_times import has_weeks_per_meeting, hour_texts, week_texts, weeks_in
 from projections.rooms.domain.requirements import FLAT_FIELDS, Requirements
+from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.columns import CONFIRMED, HELD
 from projections.rooms.history.store import RequestHistory
@@ -65,6 +66,7 @@ class ExplainedRequest(NamedTuple):
 
     lifecycle: RequestLifecycle
     reason: ResultExplanation
+    reason_calendar: TermCalendar | None
     earlier_requests: Sequence[RequestLifecycle]
     shortfall: Shortfall
     schedule: Schedule
@@ -281,6 +283,7 @@ def _explain_request(
     return ExplainedRequest(
         lifecycle=lifecycle,
         reason=reason,
+        reason_calendar=booking.calendar_for_event(booking.number),
         earlier_requests=other_requests,
         shortfall=shortfall,
         schedule=schedule_of(history, lifecycle.number, today=today),
@@ -337,7 +340,7 @@ def _explanation_lines(explanation: ExplainedRequest) -> Iterator[str]:
             explanation.reason,
             LANGUAGE,
             lists_rooms=False,
-            calendar=schedule.when.calendar,
+            calendar=explanation.reason_calendar,
             was_confirmed=explanation.was_confirmed,
         )
     )
@@ -388,10 +391,11 @@ def _print_shortfall(explanation: ExplainedRequest) -> None:
 
 def _explanation_json_fields(explanation: ExplainedRequest) -> dict[str, Any]:
     schedule = explanation.schedule
+    calendar = schedule.when.calendar
     sentence = result_reason_in_words(
-        explanation.reason, LANGUAGE, calendar=schedule.when.calendar, was_confirmed=explanation.was_confirmed
+        explanation.reason, LANGUAGE, calendar=explanation.reason_calendar, was_confirmed=explanation.was_confirmed
     )
-    reason = {**_record_to_dict(explanation.reason), "in_words": sentence}
+    reason = {**_record_to_dict(explanation.reason, explanation.reason_calendar), "in_words": sentence}
     dates = schedule_in_words(schedule, get_translations(LANGUAGE))
     extra_fields = non_empty_fields(
         dates=dates, placements=dates and placement_fields(schedule.placements, schedule.unplaced)
@@ -399,33 +403,37 @@ def _explanation_json_fields(explanation: ExplainedRequest) -> dict[str, Any]:
     extra_fields |= non_empty_fields(
         past=placement_fields(explanation.past_placements, None), details=explanation.lifecycle.details
     )
-    why_not = [_record_to_dict(cause) | {"in_words": text} for cause, text in explanation.why_not]
+    why_not = [_record_to_dict(cause, calendar) | {"in_words": text} for cause, text in explanation.why_not]
     extra_fields |= non_empty_fields(people=explanation.attributions, why_not=why_not)
     extra_fields["display_name"] = explanation.lifecycle.display_label
     other_requests = [
-        {name: _to_json_value(getattr(other, name)) for name in _OF_OTHERS} for other in explanation.earlier_requests
+        {name: _to_json_value(getattr(other, name), calendar) for name in _OF_OTHERS}
+        for other in explanation.earlier_requests
     ]
-    return {**_record_to_dict(explanation.lifecycle), "reason": reason, "others": other_requests, **extra_fields}
+    lifecycle = _record_to_dict(explanation.lifecycle, calendar)
+    return {**lifecycle, "reason": reason, "others": other_requests, **extra_fields}
 
 
 _OF_OTHERS = ("number", "transaction_id", "faculty_id", "program", "asked_classrooms", "asked_labs", "result", "fit")
 
 
-def _record_to_dict(record: Any) -> dict[str, Any]:
+def _record_to_dict(record: Any, calendar: TermCalendar | None) -> dict[str, Any]:
     """Convert a named tuple to a JSON-serializable dict."""
-    return {name: _to_json_value(value) for name, value in record._asdict().items()}
+    return {name: _to_json_value(value, calendar) for name, value in record._asdict().items()}
 
 
-def _to_json_value(value: Any) -> Any:
+def _to_json_value(value: Any, calendar: TermCalendar | None) -> Any:
     if isinstance(value, Requirements):
+        value = value._replace(assignments=real_assignments(value, calendar))
         # Later fields appear only if they have a value. `placements` has the dates that `schedule` means.
         later_fields = {name: field for name, field in value.to_message_fields().items() if name != "schedule"}
         original = dict(islice(value._asdict().items(), FLAT_FIELDS))
         return original | {"hours": [], "weeks": []} | later_fields
     if isinstance(value, BlockingRequest):
-        times = {"hours": hour_texts(value.hours), "weeks": week_texts(weeks_in(value.hours))}
+        hours = displayed_times(value.hours, calendar)
+        times = {"hours": hour_texts(hours), "weeks": week_texts(weeks_in(hours))}
         optional_fields = non_empty_fields(term=value.term, display_name=value.new_name)
         return {"request": value.request, "program": value.program, "group": value.group} | times | optional_fields
     if hasattr(value, "_asdict"):
-        return _record_to_dict(value)
-    return [_to_json_value(item) for item in value] if isinstance(value, (list, tuple)) else value
+        return _record_to_dict(value, calendar)
+    return [_to_json_value(item, calendar) for item in value] if isinstance(value, (list, tuple)) else value

@@ -23,6 +23,7 @@ from ops.web.api.reading.common_parameters import (
     Position,
     next_page_url,
 )
+from projections.rooms.domain.displayed_times import real_assignments
 from projections.rooms.domain.meeting_times import hour_texts, week_texts
 from projections.rooms.domain.requirements import dated_span_text
 from projections.rooms.domain.term_rules import DECLINED
@@ -154,7 +155,7 @@ def _request_row(booking: Booking) -> RequestRow:
         accounts=requirements.accounts or None,
         assignments=[
             AssignmentRow(account, hour_texts(hours), week_texts(weeks))
-            for account, hours, weeks in requirements.assignments
+            for account, hours, weeks in real_assignments(requirements, booking.calendar)
         ]
         or None,
         name=requirements.name or None,

@@ -27,6 +27,7 @@ from ops.services.days import DayRange
 from ops.services.errors import InvalidInput
 from ops.services.json_types import Input, Receipt, to_api_receipt
 from ops.services.plans import CommandPlan
+from ops.services.terms.term_dates import find_term_calendar
 from ops.text.translations import get_translations
 from ops.web.api.endpoints import Name
 from ops.web.api.handler_context import ApiContext, Call
@@ -52,9 +53,12 @@ from ops.web.api.writing.scope_fields import FirstDay, LastDay, OneDay, WholeTer
 from projections.rooms import commands
 from projections.rooms.commands import CONFLICT, Change, CorrectPlacements, PlacementChange, TermChangeResult
 from projections.rooms.domain.attribution import Attribution
+from projections.rooms.domain.displayed_times import real_periods
 from projections.rooms.domain.limits import PLACEMENT_CHANGES_MAX, ROOMS_MAX
 from projections.rooms.domain.meeting_times import Hours, hour_texts, week_texts
+from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import NO_SUCH_ROOM
+from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.events import Corrected
 from projections.rooms.queries.undo import UndoRefused
 
@@ -170,10 +174,12 @@ async def correct_term(call: Call, parameters: CorrectionPath, body: Correction)
     remaining_closures = describe_remaining_closures(api.history, correction, command, today()) if body.reopens else []
     notes = [note.text(get_translations("en")) for note in plan.notes] if body.undoes else []
     warning = "; ".join((*remaining_closures, *notes)) or None
+    calendar = find_term_calendar(api.history, command.term, {})
     if body.dry_run:
         result = await preview_command(api, command._replace(transaction_id=str(uuid4())))
         assert isinstance(result.answer, TermChangeResult), "a refusal is raised"
-        return CorrectionResult(None, _applied_changes(result.answer.changes), effect_records(result.effects), warning)
+        changes = _applied_changes(result.answer.changes, calendar)
+        return CorrectionResult(None, changes, effect_records(result.effects), warning)
     record = partial(
         call.record_in_audit_trail, "corrected a term", term=command.term, id=parameters.id, reason=command.reason
     )
@@ -189,7 +195,7 @@ async def correct_term(call: Call, parameters: CorrectionPath, body: Correction)
     if seq and not was_event_caused_by_call(api.history, seq, digest, correction, command.reason):
         raise ApiError(409, f"this id was already used for another correction, event {seq}", code=CONFLICT)
     sections = effect_records(applied_effects(api.history, command, seq, today()))
-    return CorrectionResult(to_api_receipt(reply.receipt), _applied_changes(reply.changes), sections, warning)
+    return CorrectionResult(to_api_receipt(reply.receipt), _applied_changes(reply.changes, calendar), sections, warning)
 
 
 def _plan_undo(call: Call, body: Correction, seq: int, term: str, attempt: Attempt) -> CommandPlan[CorrectPlacements]:
@@ -210,11 +216,13 @@ def _plan_undo(call: Call, body: Correction, seq: int, term: str, attempt: Attem
         return CommandPlan(attempt.empty_correction(term, role, history.seq), role, (), problem)
 
 
-def _applied_changes(changes: Iterable[Change | PlacementChange]) -> list[AppliedChange]:
-    return [
-        AppliedChange(faculty_id, transaction_id, room, to or "", hour_texts(hours) or None, week_texts(weeks) or None)
-        for faculty_id, transaction_id, room, to, hours, weeks in starmap(PlacementChange, changes)
-    ]
+def _applied_changes(changes: Iterable[Change | PlacementChange], calendar: TermCalendar | None) -> list[AppliedChange]:
+    applied = []
+    for faculty_id, transaction_id, room, to, stored_hours, stored_weeks in starmap(PlacementChange, changes):
+        for hours, weeks in real_periods(Period(stored_hours, stored_weeks), calendar):
+            texts = hour_texts(hours) or None, week_texts(weeks) or None
+            applied.append(AppliedChange(faculty_id, transaction_id, room, to or "", *texts))
+    return applied
 
 
 def _parse_correction(api: ApiContext, body: Correction) -> correct.TermCorrection:

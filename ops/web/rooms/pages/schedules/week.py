@@ -67,6 +67,7 @@ from projections.rooms.queries.room_uses import RoomUse, uses_in_other_terms
 from projections.rooms.queries.timetable import (
     Meeting,
     TimetableExtent,
+    displayed_timetable,
     further_names,
     requirements_of,
     weekly_timetable,
@@ -141,9 +142,13 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
         meetings = [
             meeting for subject in subjects for meeting in _filtered_meetings(history, room_map, {kind: subject})
         ]
+        meetings = displayed_timetable(history, meetings)
         if not (meetings if kind == PROGRAM else cells):
             raise HTTPException(404, translate("week.none_such", name=name))
         extent = grid_extent_for(map_builder.grid_extent(room_map.term))
+        # A weekday's classes may meet on a Saturday, which the term's stored times do not show.
+        day_counts = [meeting.day + 1 for meeting in meetings if meeting.day is not None]
+        extent = extent._replace(days=max([extent.days, *day_counts]))
         made_up = room_map.calendar.break_made_up_on(now.date()) if room_map.calendar else None
         today = real_weekday(made_up.first if made_up else now.date())
         bookings = (
