@@ -2,8 +2,8 @@
 
 import re
 from collections import Counter
-from datetime import timedelta
 from functools import lru_cache
+from itertools import product
 from pathlib import Path
 
 from icalendar import Event
@@ -12,7 +12,7 @@ from ops.services.calendars.calendar_files import render_feed_calendar
 from ops.services.calendars.calendar_sections import PERSON, select_feed_sections
 from projections.rooms.audit.checker import check_rooms
 from tests.laws.campus import FIRST_DAY, LAST_DAY, SEATS, Campus, run_command
-from tests.laws.course_list import WEEKDAYS, times_of, weekly_hours_of
+from tests.laws.course_list import times_of, weekly_hours_of
 from tests.laws.laws import Violation
 from tests.laws.timetable import differences, read_timetable, week_of
 from tests.laws.use_cases import REASON
@@ -103,7 +103,8 @@ def outputs_agree(change):
         return  # listings leave out a closed term
     booked = [each for each in change.after if history.booking_by_number(each.number).answered_seq]
     coming = {(*each.time, room) for each in change.coming(booked) for room in each.rooms}
-    for name, found in (("room week", _from_week(coming)), ("allocations", _from_allocations())):
+    placed = {(*each.time, room) for each in booked for room in each.rooms}
+    for name, found in (("room week", _from_week(placed)), ("allocations", _from_allocations(placed))):
         # Both describe weekly patterns, which say nothing about the past or about holidays.
         if wrong := sorted(
             each for each in set(found) ^ coming if each[0] > story.today and each[0] not in story.holidays
@@ -124,30 +125,21 @@ def _violations(expected, found, when, remark=""):
         yield Violation(f"{when}, {difference}. {remark}", difference.section, difference)
 
 
-def _from_week(coming):
-    """A row has the real weeks of its meetings. It has their real weekday too, unless they repeat."""
-    calendar = Campus.current.calendar
+def _from_week(placed):
     for row in run_command("room", "week", "-o", "json").rows:
-        hours = "{day} {start}-{end}".format(**row).title()
-        weeks = row["weeks"] or ""
-        weekday = WEEKDAYS.index(hours[:2])
-        for monday, start, end in _times_in_weeks(f"Mo {hours[3:]}", weeks.split(", ")):
-            days = [monday + timedelta(offset) for offset in range(7)]
-            meant = [day for day in days if calendar.weekday_on(day) == weekday]
-            if weeks.isdigit():
-                meant.append(days[weekday])
-            # An exchange can give a week two such days, which only the row's words tell apart.
-            meetings = {(day, start, end, row["room"]) for day in meant if day in calendar.days}
-            yield from (meetings & coming if weeks else ()) or meetings
+        weeks = row["weeks"] and row["weeks"].split(", ")
+        yield from _expand_real_weeks("{day} {start}-{end}".format(**row), weeks, row["room"], placed)
 
 
-def _from_allocations():
+def _from_allocations(placed):
     for row in run_command("allocations", "-o", "json").rows:
-        whole = [{"room": room, "times": [row]} for room in (*row["classrooms"], *row["labs"], *row["mobile"])]
-        for placement in row.get("placements", whole):
+        if "placements" not in row:
+            for room, hours in product((*row["classrooms"], *row["labs"], *row["mobile"]), row.get("hours") or ()):
+                yield from _expand_real_weeks(hours, row.get("weeks"), room, placed)
+        for placement in row.get("placements", ()):
             for period in placement["times"] if placement["room"] else ():
                 for hours in period["hours"]:
-                    yield from _expand(hours, period.get("weeks"), placement["room"])
+                    yield from _expand_stored_weeks(hours, period.get("weeks"), placement["room"])
 
 
 def _from_feed(history, kind, name):
@@ -163,8 +155,18 @@ def _time_of_event(text):
     return start.date(), start.hour * 60 + start.minute, end.hour * 60 + end.minute
 
 
-def _expand(hours, weeks, room):
-    """Return the dated meetings of stored weekly hours and weeks."""
+def _expand_real_weeks(hours, weeks, room, placed):
+    """A meeting that repeats has the weekday of its classes, and a single one that of its date."""
+    calendar = Campus.current.calendar
+    is_single = weeks and not weeks[1:] and weeks[0].isdigit()
+    for own_day, start, end in _times_in_weeks(hours.title(), weeks or [""]):
+        days = [day for day in calendar.days_like(own_day.weekday()) if week_of(day) == week_of(own_day)]
+        meetings = {(day, start, end, room) for day in (*days, *[own_day] * bool(is_single))}
+        # An exchange can give a week two such days, which only the row's `dates` tell apart.
+        yield from (meetings & placed if weeks else ()) or meetings
+
+
+def _expand_stored_weeks(hours, weeks, room):
     spans = [WITHOUT_EXCHANGES.span_of(*time) for time in _times_in_weeks(hours.title(), weeks or [""])]
     return {(*meeting, room) for meeting in Campus.current.calendar.meetings_in(spans)}
 

@@ -244,7 +244,13 @@ def _steps_of_new_dates(history: RequestHistory, seq: int) -> Iterator[BookingSt
         step = booking.step_at(seq)
         if step.after.state not in (CONFIRMED, DENIED):
             continue
-        if (hours := step.after.hours) not in differs_by_hours:
+        hours = step.after.hours
+        if step.before.hours != hours:  # a denied request gets other stored times, so that it can keep its dates
+            old = step.before.dated_times(Times.of(step.before.hours))
+            if old.occurrences() != step.after.dated_times(Times.of(hours)).occurrences():
+                yield step
+            continue
+        if hours not in differs_by_hours:
             old = step.before.dated_times(Times.of(hours))
             new = step.after.dated_times(Times.of(hours))
             # After an exchange, a class may meet at the same times, but in the room of another weekday.
