@@ -53,6 +53,7 @@ from projections.rooms.replay import EventDigest
 from tests.replay.activated_history import add_activated_history
 from tests.replay.closure_link_history import add_closure_link_history
 from tests.replay.denied_class_history import add_denied_class_history
+from tests.replay.department_history import add_department_history
 from tests.replay.exchange_history import add_exchange_history
 from tests.replay.fourth_level_history import add_fourth_level_history
 from tests.replay.instructor_history import add_instructor_history
@@ -173,6 +174,7 @@ def full_history() -> Driver:
     add_sign_out_history(driver)
     add_denied_class_history(driver.do, lambda: RequestHistory.of(driver.batches))
     add_exchange_history(driver)
+    add_department_history(driver)
     driver.do(Reserve("held last", 1, "F1", 1, "P1", "2031-1", 1, 0, False))
     for event in OTHER_KERNEL_EVENTS:
         driver.commit(kernel.APPLICATION, kernel.encode_event(event))

@@ -17,6 +17,7 @@ from projections.rooms.history.export import EventExporter
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.upcast import UPCASTER, record_of
 from tests.replay.activated_history import SECRET_HASHES
+from tests.replay.department_history import DEPARTMENT_ROOM
 from tests.replay.kept_logs import (
     LOGS_DIR,
     current_event_kinds,
@@ -100,3 +101,10 @@ def test_stored_question_and_unfinished_mark_are_read():
         [booking] = RequestHistory.of(log.batches()).bookings_with_id("question")
     assert booking.at(0).origin.is_unfinished
     assert Question.of(booking.origin) == QUESTION
+
+
+def test_stored_log_keeps_departments_and_enrolled_counts() -> None:
+    with open_stored_log("rooms-departments") as log:
+        [booking] = RequestHistory.of(log.batches()).bookings_with_id("enrolled")
+    assert booking.term.catalog.rooms == (DEPARTMENT_ROOM,)
+    assert (booking.at(booking.number).origin.enrolled, booking.origin.enrolled) == ((12, 0), (14, None))
