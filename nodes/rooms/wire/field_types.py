@@ -210,7 +210,7 @@ _SEPARATOR: Final = "\t"
 def format_room_entry(room: Room) -> str:
     """Format a room as a tab-separated entry in a request to open a term (ABR).
 
-    Its parts, the faculties that it is reserved for and its departments are sent in separate fields.
+    Its parts, the faculties that it is reserved for and its `departments` are sent in separate fields.
     """
     return _SEPARATOR.join((room.id, room.kind, room.building, str(room.seats), *room.labels))
 
@@ -280,7 +280,7 @@ def _read_room_list(fields: Mapping[str, Any]) -> tuple[Room, ...]:
             parts=parts,
             kept_for=kept_for,
             departments=tuple(departments.get(room_id, ())),
-        )
+        ).with_separate_departments()
         if error := room_error(room, seats):
             raise FieldError("aulas", f"room {number}: {error}")
         rooms.append(room)
@@ -290,7 +290,14 @@ def _read_room_list(fields: Mapping[str, Any]) -> tuple[Room, ...]:
     return tuple(rooms)
 
 
+def _with_departments_as_labels(room: Room) -> Room:
+    """Servers before format level 7 ignore `departamentos`, but store these labels. Most rooms have space for them."""
+    stored = room.with_stored_labels()
+    return room if room_error(stored) or len(format_room_entry(stored)) > TEXT_CHARS_MAX else stored
+
+
 def _write_room_list(rooms: tuple[Room, ...]) -> dict[str, Any]:
+    rooms = tuple(_with_departments_as_labels(room) if room.departments else room for room in rooms)
     joined_rooms = {room.id: list(room.parts) for room in rooms if room.parts}
     reservations = []
     for faculty, positions in reserved_rooms_by_faculty(rooms):

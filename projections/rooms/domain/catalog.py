@@ -88,6 +88,15 @@ class Room(NamedTuple):
         marked = (_DEPARTMENT_PREFIX + department for department in self.departments)
         return self._replace(labels=(*self.labels, *marked), departments=())
 
+    def with_separate_departments(self) -> Room:
+        """Reverse `with_stored_labels`."""
+        marked = [label for label in self.labels if label.startswith(_DEPARTMENT_PREFIX)]
+        if not marked:
+            return self
+        departments = (label.removeprefix(_DEPARTMENT_PREFIX) for label in marked)
+        labels = tuple(label for label in self.labels if label not in marked)
+        return self._replace(labels=labels, departments=(*self.departments, *departments))
+
 
 class CatalogRows(NamedTuple):
     """A serialized catalog, with one row per room in position order.
@@ -155,22 +164,16 @@ def deserialize_rooms(rows: CatalogRows) -> tuple[Room, ...]:
     for faculty_id, faculty, positions in reservations:
         for position in positions:
             kept_for[position] = (*kept_for.get(position, ()), OwningFaculty(faculty_id, faculty))
-    departments = {
-        index: word.removeprefix(_DEPARTMENT_PREFIX)
-        for index, word in enumerate(words)
-        if word.startswith(_DEPARTMENT_PREFIX)
-    }
     return tuple(
         Room(
             id=room_id,
             kind=words[kind],
             building=words[building],
             seats=seats,
-            labels=tuple(words[label] for label in labels if label not in departments),
+            labels=tuple(words[label] for label in labels),
             parts=tuple(rooms[part][0] for part in parts),
             kept_for=kept_for.get(position, ()),
-            departments=tuple(departments[label] for label in labels if label in departments),
-        )
+        ).with_separate_departments()
         for position, (room_id, kind, building, seats, labels, parts) in enumerate(rooms)
     )
 
