@@ -49,6 +49,7 @@ from projections.rooms.domain.series import Series
 from projections.rooms.domain.taken_dates import may_have_taken_dates
 from projections.rooms.domain.term_calendar import Occurrence, requested_times
 from projections.rooms.history.booking import Booking
+from projections.rooms.policies.departments import CourseNames, preferred_department_rooms
 from projections.rooms.policies.fewest_rooms import rooms_for_headcount, total_seats
 from projections.rooms.queries.availability import Availability
 from projections.rooms.queries.taken_dates import taken_meetings_by_room
@@ -67,7 +68,8 @@ _SUGGESTED_STARTS: Final = range(7 * 60, 21 * 60 + 1, 15)
 class BookingForm:
     """The booking that the form's values describe, in a term with dates.
 
-    A series that states no end continues until `last_day`, or else to the end of the term.
+    A series that states no end continues until `last_day`, or else to the end of the term. `faculty` is the
+    name of `faculty_id`, which may be a department with rooms of its own.
 
     - `errors`: a message for each invalid field, under `aula` if the chosen room cannot be booked, and under
       `reglas` if the booking breaks a rule of the term
@@ -89,10 +91,12 @@ class BookingForm:
         translate: Translations,
         classes: Mapping[str, ClassChoice] = frozendict(),
         last_day: date | None = None,
+        faculty: str = "",
     ) -> None:
         assert availability.calendar is not None
         self._form_values = values
         self._faculty_id = faculty_id
+        self._faculty = faculty
         self._translate = translate
         self._availability = availability
         self.calendar = availability.calendar
@@ -354,9 +358,12 @@ class BookingForm:
     def _rooms_free_during(self, times: Times, *, of_any_size: bool = False) -> list[Room]:
         catalog = self._availability.catalog
         free = self._availability.free_during(times) & catalog.rooms_open_to(self._faculty_id)
-        return suitable_rooms(
-            catalog, free, self._requirements._replace(seats=0) if of_any_size else self._requirements
-        )
+        if of_any_size:
+            return suitable_rooms(catalog, free, self._requirements._replace(seats=0))
+        program, further_names = (self._class.program, self._class.also) if self._class else ("", ())
+        requirements = self._requirements._replace(also=further_names)
+        own_rooms = preferred_department_rooms(catalog, CourseNames(self._faculty, program), requirements)
+        return suitable_rooms(catalog, free, self._requirements, own_rooms)
 
     def _find_room(self, name: str) -> Room | None:
         rooms = self._availability.catalog.current_rooms

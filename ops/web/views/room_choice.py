@@ -22,10 +22,18 @@ _DATES_SHOWN: Final = 4
 _DAY_MINUTES: Final = 24 * 60
 
 
-def suitable_rooms(catalog: Catalog, free: int, requirements: Requirements) -> list[Room]:
-    """Return the rooms in the bitmask `free` that have the required seats and features: smallest first, labs last."""
-    rooms = [catalog.rooms[position] for position in positions_in(available_rooms(catalog, free, requirements))]
-    return sorted(rooms, key=lambda room: (room.kind == LAB, room.seats, name_sort_key(room.id)))
+def suitable_rooms(catalog: Catalog, free: int, requirements: Requirements, own_rooms: int = 0) -> list[Room]:
+    """Return the rooms in the bitmask `free` that have the required seats and features.
+
+    Labs come last. Otherwise `own_rooms` (see `preferred_department_rooms`) come first, and then smaller rooms.
+    """
+
+    def rank(position: int) -> tuple[object, ...]:
+        room = catalog.rooms[position]
+        return room.kind == LAB, not own_rooms >> position & 1, room.seats, name_sort_key(room.id)
+
+    positions = sorted(positions_in(available_rooms(catalog, free, requirements)), key=rank)
+    return [catalog.rooms[position] for position in positions]
 
 
 def room_problems(

@@ -5,14 +5,22 @@ from pathlib import Path
 import pytest
 
 from nodes.rooms import principals
+from nodes.rooms.wire.field_types import ROOM_LIST
 from ops.config.catalog_file import format_catalog_csv
+from ops.config.time_zone import now
 from ops.lists.rooms import read_rooms
+from ops.services.bookings.classes import ClassChoice
 from ops.services.bookings.room_batch import plan_room_batch
 from ops.services.imports.log_access import LocalImportLog
 from ops.services.plans import Actor
+from ops.text.translations import get_translations
+from ops.web.views.booking_form import FIELDS, BookingForm
+from ops.web.views.booking_limits import BookingLimits
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.term_rules import FACULTY_ROLE
 from projections.rooms.policies.departments import CourseNames, own_department_rooms
+from projections.rooms.queries.availability import Availability
 from tests.laws.calls import Caller
 from tests.laws.campus import OPEN_TERM, TERM, opened_campus, run_command
 
@@ -211,3 +219,22 @@ def test_last_years_rooms_are_kept(campus, dates):
     Path("fall-rooms.csv").write_text(run("allocations", "--term", TERM, "--into", "fall.csv").stdout)
     outcome = run("import", "fall-rooms.csv", "--term", "Next", "--keep-rooms", "--faculty", 1, "--yes", "-o", "json")
     assert [row["rooms"] for row in outcome.rows] == [["M2"], ["A"], ["P"]]
+
+
+@pytest.mark.parametrize(("department_count", "labels_sent"), [(1, ["pc", "department|D0"]), (16, ["pc"])])
+def test_departments_are_sent_as_labels_if_they_fit(department_count, labels_sent):
+    room = Room("A", "classroom", "B", 30, ("pc",), departments=tuple(f"D{n}" for n in range(department_count)))
+    fields = ROOM_LIST.write((room,))
+    assert fields["aulas"][0].split("\t")[4:] == labels_sent
+    assert ROOM_LIST.read(fields) == (room,)
+
+
+def test_booking_form_offers_own_rooms_first(campus):
+    values = dict.fromkeys(FIELDS, "") | {"fecha": "2035-09-04", "desde": "09:00", "hasta": "10:00", "personas": "20"}
+    availability = Availability.of(campus.history, TERM)
+    limits = BookingLimits(None, FACULTY_ROLE, now())
+    classes = {"STAT 1": ClassChoice("STAT 1", 1, "STAT 1")}
+    form = BookingForm(values | {"clase": "STAT 1"}, 1, availability, limits, get_translations("en"), classes)
+    assert [room.id for room in form.free_rooms[:2]] == ["M1", "A"]
+    form = BookingForm(values, 1, availability, limits, get_translations("en"), faculty="PC")
+    assert [room.id for room in form.free_rooms[:2]] == ["P", "A"]

@@ -36,6 +36,7 @@ from projections.rooms.domain.periods import Times
 from projections.rooms.domain.term_rules import DECLINED
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.policies.departments import preferred_department_rooms
 from projections.rooms.queries.availability import Availability
 from projections.rooms.queries.clashes import clashes_of_booking
 
@@ -125,7 +126,8 @@ def other_rooms_for(booking: Booking, availability: Availability) -> list[Room]:
     free = availability.free_during(Times.of(booking.hours)) & availability.catalog.rooms_open_to(booking.faculty_id)
     if not booking.parameters.labs:
         free &= ~availability.catalog.labs
-    return suitable_rooms(availability.catalog, free, booking.requirements)
+    own_rooms = preferred_department_rooms(availability.catalog, booking.course_names, booking.requirements)
+    return suitable_rooms(availability.catalog, free, booking.requirements, own_rooms)
 
 
 def _redirect_unchanged(path: str, problem: str) -> Response:

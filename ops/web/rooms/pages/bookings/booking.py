@@ -213,7 +213,8 @@ def build_routes(
         faculty_id, *other_faculty_ids = _possible_faculties(values, list(faculties), availability.catalog)
         if not other_faculty_ids:
             values["facultad"] = str(faculty_id)
-        booking = BookingForm(values, faculty_id, availability, limits, translate, classes, form_term.last_day)
+        faculty = "" if other_faculty_ids else faculties[faculty_id]
+        booking = BookingForm(values, faculty_id, availability, limits, translate, classes, form_term.last_day, faculty)
         own_class = check_own_class(request, values["clase_de"], term, booking)
         owner = signed_in_user(request).owner
         errors = {

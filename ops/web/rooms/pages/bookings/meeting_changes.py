@@ -67,6 +67,7 @@ from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.events import is_operator
 from projections.rooms.history.columns import CONFIRMED
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.policies.departments import preferred_department_rooms
 from projections.rooms.queries.availability import Availability
 
 
@@ -305,7 +306,8 @@ def _free_rooms(
     if not as_lab:
         free &= ~catalog.labs
     requirements = requirements_for_move(selected.booking, position, meetings.times_in_same_room)
-    suitable = suitable_rooms(catalog, free, requirements)
+    own_rooms = preferred_department_rooms(catalog, selected.booking.course_names, requirements)
+    suitable = suitable_rooms(catalog, free, requirements, own_rooms)
     suitable.sort(key=lambda room: as_lab and room.kind != LAB)
     suitable_ids = {room.id for room in suitable}
     others = [room for room in reversed(suitable_rooms(catalog, free, ANY)) if room.id not in suitable_ids]
