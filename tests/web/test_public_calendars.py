@@ -111,6 +111,33 @@ def test_meetings_that_a_later_break_removes_stay_as_cancelled_events(tmp_path):
             ]
 
 
+@pytest.mark.parametrize(
+    ("change", "undo", "day"),
+    [
+        (("--exchange", "2035-09-17", "2035-09-18"), ("--drop-exchange", "2035-09-17"), "2035-09-18"),
+        (("--pause", "2035-09-25 Strike"), ("--drop-pause", "2035-09-25"), "2035-09-25"),
+    ],
+    ids=["exchange", "break"],
+)
+def test_feeds_follow_new_dates_that_are_undone(tmp_path, change, undo, day):
+    def feeds_after(*options):
+        campus.run("term", "dates", "T", *options)
+        secret = render_feed_calendar(select_feed_sections(campus.campus.history, PROGRAM, "Physics"), "Physics")
+        texts = campus.get("/semana.ics", programa="Physics").text, secret.content
+        events = [event for text in texts for event in Calendar.from_ical(text).events]
+        return {event["UID"]: event for event in events if f"{event.start:%F}" == day}
+
+    with opened_imported_campus(tmp_path) as campus:
+        campus.run("term", "dates", "T", "--pause", "2035-09-17 Holiday")
+        campus.import_rows("41872,Physics,01,25,Mo 10-12", "40355,Physics,02,25,Tu 14-16")
+        changed = feeds_after(*change)
+        undone = feeds_after(*undo)
+    assert changed and undone.keys() == changed.keys()
+    for uid, event in undone.items():
+        assert ("STATUS" in event) != ("STATUS" in changed[uid])
+        assert event["SEQUENCE"] > changed[uid]["SEQUENCE"]
+
+
 def test_sequence_continues_when_a_cancelled_class_is_booked_again(campus):
     campus.move(ALGEBRA, "A1", "A2", on("2027-03-29"))
     before = campus.events(ALGEBRA)[4]

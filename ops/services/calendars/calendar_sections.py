@@ -256,7 +256,10 @@ def _build_calendar_section(booking: Booking, notices: Iterable[MeetingNotice] =
 
     versions = []
     term_stamp = build_stamp(0, steps[0].ts_us)
-    for sequence, step in enumerate(steps):
+    sequence = -1
+    for step in steps:
+        # The notice of such a meeting has already taken the next number (see `build_feed_events`).
+        sequence += 2 if step.kind == "TermDated" and _may_restore_meetings(step.before, step.after) else 1
         is_term_change = step.kind in ("TermDated", "TermRelisted")
         if is_term_change:
             term_stamp = build_stamp(sequence, step.ts_us)
@@ -264,9 +267,17 @@ def _build_calendar_section(booking: Booking, notices: Iterable[MeetingNotice] =
         if not is_term_change or step.after.hours != step.before.hours:
             versions.append(build_section_version(step.after, build_stamp(sequence, step.ts_us)))
     if (closed_seq := booking.term.closed_seq) is not None and (dropped_times := booking.at(closed_seq).dropped_times):
-        stamp = build_stamp(len(steps), booking.history.ts_us(closed_seq))
+        stamp = build_stamp(sequence + 1, booking.history.ts_us(closed_seq))
         versions.append(versions[-1]._replace(meetings=versions[-1].meetings - dropped_times, stamp=stamp))
     return CalendarSection(f"{booking.transaction_id}-{booking.number}", tuple(versions), term_stamp, tuple(notices))
+
+
+def _may_restore_meetings(before: Booking, after: Booking) -> bool:
+    """Return whether new dates of a booking's term remove a break, or change an exchange of days."""
+    old, new = before.calendar, after.calendar
+    if old is None or new is None:
+        return False
+    return old.exchanges != new.exchanges or not set(old.breaks) <= set(new.breaks)
 
 
 def build_section_version(

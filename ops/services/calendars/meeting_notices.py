@@ -80,7 +80,8 @@ def find_notices(
 
 def _versions_before_new_dates(history: RequestHistory, booking: Booking) -> list[Booking]:
     """Return a booking as readers saw it before each change of its term's dates."""
-    if booking.at(booking.number).calendar == booking.calendar:  # the usual case, which needs no timeline
+    # The usual case needs no timeline. Equal dates would prove nothing, because an exchange may have been undone.
+    if all(seq < booking.number for seq in booking.term.date_change_seqs):
         return []
     pairs = pairwise(published_versions(history, booking))
     return [old for old, new in pairs if old.calendar is not None and old.calendar != new.calendar]
