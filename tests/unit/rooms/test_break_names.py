@@ -35,7 +35,9 @@ def refusal_code(*fields):
     [
         "14:00-18:00 Convocation", "2pm Convocation", "2 p.m. Convocation", "de 14 a 18 Asamblea", "(2\u20136) Fair",
         "14h Asamblea", "1400-1800 Fair", "14.00-18.00 Fair", "from noon: Fair", "a partir de las 14:30",
-        "Convocation 2-6 PM", "No classes after 14:00",
+        "Convocation 2-6 PM", "No classes after 14:00", "Classes end at noon", "Half day", "No evening classes",
+        "Afternoon classes cancelled", "Sin clases por la tarde", "Asamblea de 10 a 12", "Sin clases desde las 14",
+        "Holiday (classes resume at 5 p.m.)",
     ],
 )  # fmt: skip
 def test_name_with_hours_is_refused(name):
@@ -46,7 +48,10 @@ def test_name_with_hours_is_refused(name):
     "name",
     [
         "Monday schedule", "Follows Monday classes", "Classes follow a Monday", "MON. SCHEDULE", "Monday's classes",
-        "Horario de lunes", "Clases del miércoles", "Holiday (Friday classes meet on Saturday)",
+        "Horario de lunes", "Clases del miércoles", "Holiday (Friday classes meet on Saturday)", "Substitute Monday",
+        "Friday is a Monday", "Monday instruction", "Make-up day for Monday", "Horario lunes", "Docencia de lunes",
+        "Se considera lunes", "Clases correspondientes al lunes", "Horario del día lunes", "Recuperación del lunes",
+        "Classes resume on a Monday schedule",
     ],
 )  # fmt: skip
 def test_name_with_the_classes_of_another_weekday_is_refused(name):
@@ -58,6 +63,10 @@ def test_name_with_the_classes_of_another_weekday_is_refused(name):
     [
         "4th of July", "12 de octubre", "1 May holiday", "12-13 de octubre", "12.10 Fiesta", "2035-2036 opening",
         "20 de julio", "100 años", "Easter Monday", "Good Friday", "Friday classes cancelled", "No Saturday classes",
+        "Holiday; classes resume at 8:00 a.m. Monday", "Fall break (Monday classes resume)",
+        "Holiday; Saturday classes meet as usual", "Fiesta (se reanudan clases el lunes a las 7:00)",
+        "No Friday or Saturday classes", "Yom Kippur (begins Thursday 6 pm)", "Holiday (offices close at 1 pm)",
+        "No day or evening classes", "Día de las 3 culturas", "Puente de 12 a 14 de octubre",
     ],
 )  # fmt: skip
 def test_ordinary_name_is_accepted(name):
@@ -72,6 +81,8 @@ def test_longer_break_may_say_when_classes_resume():
 
 def test_name_must_agree_with_the_exchange():
     assert add_break(FRIDAY, FRIDAY, "Holiday (Friday classes meet on Saturday)", SATURDAY).exchanges
+    for name in ("Holiday; Saturday classes do not meet", "Friday classes replace Saturday classes"):
+        assert add_break(FRIDAY, FRIDAY, name, SATURDAY).exchanges
     assert refusal_code(FRIDAY, FRIDAY, "Saturday schedule", SATURDAY) == "break_schedule"
 
 
