@@ -1,11 +1,11 @@
 """Describe changed enrollments, details and meetings in the user's language."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from datetime import date, timedelta
 from itertools import chain, groupby
 
-from ops.text.dates import date_in_words, date_range_in_words, dates_in_words
+from ops.text.dates import date_in_words, date_range_in_words, dates_in_words, find_separate_days
 from ops.text.meeting_times import hours_in_words, join_with_and, time_range_in_words
 from ops.text.translations import Translations
 from projections.rooms.domain.dated_times import DatedTimes
@@ -76,11 +76,11 @@ def describe_times_by_pattern(dated_times: DatedTimes, translate: Translations) 
     by_time = defaultdict[tuple[int, int], list[date]](list)
     for day, start, end in dated_times.occurrences():
         by_time[start, end].append(day)
-    return [
-        _pattern_in_words(group, *times, all_meetings, dated_times.calendar, translate)
-        for times, days in by_time.items()
-        for group in _group_weekdays_by_date_range(days, dated_times.calendar)
-    ]
+    phrases: list[str] = []
+    for times, days in by_time.items():
+        for group in _group_weekdays_by_date_range(days, dated_times.calendar):
+            phrases += _pattern_phrases(group, *times, all_meetings, dated_times.hours, dated_times.calendar, translate)
+    return phrases
 
 
 def summarize_meetings(dated_times: DatedTimes, translate: Translations) -> str:
@@ -118,16 +118,18 @@ def _group_weekdays_by_date_range(days: Sequence[date], calendar: TermCalendar) 
     return [sorted(chain.from_iterable(group)) for group in groups]
 
 
-def _pattern_in_words(
+def _pattern_phrases(
     days: Sequence[date],
     start: int,
     end: int,
-    all_meetings: Iterable[Occurrence],
+    all_meetings: Sequence[Occurrence],
+    request_hours: Hours,
     calendar: TermCalendar,
     translate: Translations,
-) -> str:
+) -> Iterator[str]:
     if len(days) == 1:
-        return f"{date_in_words(days[0], translate)}, {time_range_in_words(start, end)}"
+        yield f"{date_in_words(days[0], translate)}, {time_range_in_words(start, end)}"
+        return
     weekdays = set(map(calendar.stored_weekday, days))
     selected_days = set(days)
     midnights = (weekday * SLOTS_A_DAY for weekday in weekdays)
@@ -141,8 +143,13 @@ def _pattern_in_words(
         for is_selected, run in groupby(sorted(candidates | selected_days), selected_days.__contains__)
         if is_selected
     ]
+    if separate_days := find_separate_days(runs, request_hours, calendar):
+        groups = [[day for day in days if day not in separate_days], *([day] for day in separate_days)]
+        for group in sorted(filter(None, groups)):
+            yield from _pattern_phrases(group, start, end, all_meetings, request_hours, calendar, translate)
+        return
     ranges = join_with_and([date_range_in_words(run[0], run[-1], translate) for run in runs], translate)
-    return translate("effects.pattern", hours=hours_in_words(hours, translate), dates=ranges, count=len(days))
+    yield translate("effects.pattern", hours=hours_in_words(hours, translate), dates=ranges, count=len(days))
 
 
 def changed_meetings_in_words(

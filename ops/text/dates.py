@@ -1,7 +1,7 @@
 """Format dates, and the times of placements and closures, in the user's language."""
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from datetime import date
 from functools import lru_cache
 from itertools import chain, groupby
@@ -17,6 +17,7 @@ from projections.rooms.domain.meeting_times import (
     Hours,
     Span,
     has_weeks_per_meeting,
+    hours_from_spans,
     is_weekly,
     restrict_to_weeks,
     sorted_hours,
@@ -25,7 +26,7 @@ from projections.rooms.domain.meeting_times import (
     without_weeks,
 )
 from projections.rooms.domain.periods import WHOLE_DAYS, Period, Times
-from projections.rooms.domain.real_week import weekday_code
+from projections.rooms.domain.real_week import real_weekday, weekday_code
 from projections.rooms.domain.requested_dates import span_on_date, spans_overlapping
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar, times_within_term
 
@@ -119,6 +120,8 @@ def meetings_in_words(dated_times: DatedTimes, translate: Translations) -> str:
         return dates_in_words(dated_times, translate) or hours_in_words(dated_times.hours, translate)
     if has_weeks_per_meeting(dated_times.hours):
         return _schedule_in_words(dated_times, dated_times.calendar, translate, with_hours=True)
+    if dated_times.calendar.exchanges and (text := _with_separate_days(dated_times, dated_times.calendar, translate)):
+        return text
     weekly = _express_weeks_as_date_limits(dated_times)
     if weekly.covers_all_times:
         return hours_in_words(weekly_hours(dated_times), translate)
@@ -127,6 +130,34 @@ def meetings_in_words(dated_times: DatedTimes, translate: Translations) -> str:
         return _pattern_in_words(occurrences, (), dated_times.calendar, translate)
     text, has_hours = _describe_limited_times(weekly, dated_times.calendar, translate)
     return text if has_hours else f"{hours_in_words(weekly_hours(dated_times), translate)}, {text}"
+
+
+def find_separate_days(runs: Iterable[Sequence[date]], hours: Hours, calendar: TermCalendar) -> list[date]:
+    """Return the exchanged days that must be named on their own, because a weekly pattern would misstate them.
+
+    `runs` are the dates of each of the pattern's ranges, and `hours` the request's times. Readers expect a class's
+    range of Mondays to include the day with Monday's classes. They do not expect that day alone after "Mon", or as the
+    first or last of some single dates. Nor do they expect the holiday among the Tuesdays.
+    """
+    separate_days = []
+    for run in runs:
+        days = [day for day in run if calendar.stored_weekday(day) != real_weekday(day)]
+        ends = () if is_weekly(hours) else (run[0], run[-1])
+        separate_days += [day for day in days if len(days) == len(run) or day in ends or calendar.break_on(day)]
+    return separate_days
+
+
+def _with_separate_days(dated_times: DatedTimes, calendar: TermCalendar, translate: Translations) -> str:
+    """Describe the meetings on the days of `find_separate_days` after the others. Return "" if there are none."""
+    occurrences = dated_times.occurrences()
+    runs = _runs_of_days(_express_weeks_as_date_limits(dated_times))
+    phrases = []
+    for day in find_separate_days(runs, dated_times.hours, calendar):
+        phrases.append(_pattern_in_words([each for each in occurrences if each.day == day], (), calendar, translate))
+        dated_times = dated_times._replace(stored=dated_times.stored - calendar.days(day, day))
+    if phrases and dated_times.times:
+        phrases.insert(0, meetings_in_words(dated_times, translate))
+    return "; ".join(phrases)
 
 
 def booked_times_in_words(dated_times: DatedTimes, translate: Translations) -> str:
@@ -162,7 +193,7 @@ def _schedule_in_words(
         return translate("dates.never" if Times.of(dated_times.hours) else "dates.cancelled")
     if without_weeks(dated_times.hours) == WHOLE_DAYS:
         return dates_in_words(DatedTimes(times, (), calendar), translate)
-    for span in spans_of(dated_times.hours):
+    for span in _spans_with_separate_days(dated_times.hours, calendar):
         (single_spans if span[2].bit_count() == 1 else weekly_spans).extend(spans_overlapping([span], times))
     days_by_time = defaultdict[tuple[int, int], list[date]](list)
     for day, start, end in sorted(chain.from_iterable(calendar.occurrences(Times((span,))) for span in single_spans)):
@@ -178,6 +209,26 @@ def _schedule_in_words(
         weekly_spans, is_weekly(dated_times.hours), calendar, translate, with_hours=with_hours
     )
     return "; ".join(filter(None, (weekly, single_dates_text and translate("dates.also", dates=single_dates_text))))
+
+
+def _spans_with_separate_days(hours: Hours, calendar: TermCalendar) -> Iterator[Span]:
+    """Yield a request's spans, with a span of its own for each of the days of `find_separate_days`."""
+    for start, end, weeks in spans_of(hours):
+        if calendar.exchanges:
+            every_week = hours_from_spans(((start, end, ALL_WEEKS),), is_weekly(hours))
+            meetings = DatedTimes(Times(((start, end, weeks),)), every_week, calendar)
+            for day in find_separate_days(_runs_of_days(meetings), hours, calendar):
+                week = 1 << calendar.stored_week(day) - 1
+                weeks &= ~week
+                yield start, end, week
+        if weeks:
+            yield start, end, weeks
+
+
+def _runs_of_days(dated_times: DatedTimes) -> list[list[date]]:
+    """Return the dates with a meeting in each of `date_ranges`."""
+    days = sorted({occurrence.day for occurrence in dated_times.occurrences()})
+    return [[day for day in days if first <= day <= last] for first, last in dated_times.date_ranges()]
 
 
 def _weekly_dates_in_words(

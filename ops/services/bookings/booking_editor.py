@@ -7,7 +7,7 @@ from typing import Any, Final, NamedTuple
 
 from ops.services.bookings.correction_effects import build_exact_amendment
 from ops.services.bookings.correction_scope import CorrectionScope, InvalidCorrection
-from ops.services.bookings.corrections import SectionKey, nearest_day
+from ops.services.bookings.corrections import SectionKey, suggest_day
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, PlacementChange, Release
 from projections.rooms.decisions.amendments import apply_amendment_or_cancel
 from projections.rooms.domain.date_scope import DateScope, date_scope
@@ -234,7 +234,7 @@ class BookingEditor:
         if times := booking.meetings & whole_meetings(booking.requirements.times, self._resolve_scope_times(scope)):
             return times
         days = (meeting.day for meeting in booking.dated_times(booking.meetings & Times.of(scope.hours)).occurrences())
-        raise self.error("no_meeting", scope.first and nearest_day(days, scope.first))
+        raise self.error("no_meeting", scope.first and suggest_day(days, scope.first, booking.calendar))
 
     def _resolve_scope_times(self, scope: CorrectionScope) -> Times:
         calendar = self.booking.calendar
@@ -286,7 +286,7 @@ class BookingEditor:
             and hours.overlaps(_meeting_to_times(meeting, calendar))
         ]
         if not matches:
-            raise self.error(code_if_none, nearest_day({meeting.day for meeting in candidates} - {day}, day))
+            raise self.error(code_if_none, suggest_day({meeting.day for meeting in candidates} - {day}, day, calendar))
         if len(matches) > 1:
             raise self.error("ambiguous", day=day, count=len(matches))
         return matches[0]

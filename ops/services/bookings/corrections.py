@@ -12,6 +12,7 @@ from projections.rooms.decisions.read_position import bookings_named_by
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.periods import ALWAYS, Times
+from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.placements import Occupant, PlacedSection, PlacementQuery, occupants_of
@@ -126,11 +127,18 @@ class CorrectionBuilder:
             if parts & self.parts_of(name)
             for occurrence in dated_times._replace(stored=dated_times.stored & hours).occurrences()
         )
-        return nearest_day(days, first)
+        return suggest_day(days, first, self.calendar)
 
 
-def nearest_day(days: Iterable[date], requested_day: date) -> date | None:
-    """Return the first of `days` from `requested_day` on or, if there is none, the last one before it."""
+def suggest_day(days: Iterable[date], requested_day: date, calendar: TermCalendar | None) -> date | None:
+    """Return the one of `days` that a user probably meant.
+
+    That is the date to which a holiday's classes have moved, or else the next date, or else the previous one.
+    """
+    days = list(days)
+    holiday = None if calendar is None else calendar.break_moved_from(requested_day)
+    if holiday is not None and holiday.classes_meet_on in days:
+        return holiday.classes_meet_on
     return min(days, key=lambda day: (day < requested_day, abs(day - requested_day)), default=None)
 
 

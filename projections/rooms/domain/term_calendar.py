@@ -54,7 +54,8 @@ _CALENDAR_PROBLEMS: Final = {
     "break_outside": "the break {name} ({day}) is not within the term, {first} to {last}",
     "break_twice": "two breaks begin on {day}: {name} and {other}",
     "exchange_days": "the break {name} lasts several days; only a break of one day can move its classes",
-    "exchange_outside": "the classes of {name} cannot meet on {day}, which is not within the term, {first} to {last}",
+    "exchange_outside": "the classes of {name} cannot meet on {day}, which is not within the term, {first} to {last}; "
+    "move them to another date first, or extend the term",
     "exchange_same": "the classes of {name} cannot meet on the day of that break, {day}; choose another date",
     "exchange_twice": "the breaks {name} and {other} both use {day} to move their classes; choose another date",
     "exchange_break": "the classes of {name} cannot meet on {day}, in the break {other}; shorten or divide that break",

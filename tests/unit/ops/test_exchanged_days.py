@@ -12,6 +12,7 @@ from ops.config.time_zone import now
 from ops.services.bookings.denials import remedy_requirements
 from ops.services.calendars.calendar_files import render_dated_calendar, render_weekly_calendar
 from ops.services.calendars.calendar_sections import select_sections
+from ops.text.dates import meetings_in_words, requested_times_in_words
 from ops.text.translations import get_translations
 from ops.web.chat.program_schedule import ProgramScheduleCache
 from ops.web.views.booking_advice import stored_weekly_hours
@@ -94,6 +95,10 @@ class ExchangedTerm:
 def term(request):
     with opened_campus(setup=[OPEN_TERM]) as campus:
         yield ExchangedTerm(campus, request.param)
+
+
+def describe(booking):
+    return requested_times_in_words(booking.hours, booking.calendar, ENGLISH)
 
 
 def days_of(form):
@@ -193,6 +198,29 @@ def test_new_hours_from_a_date_follow_real_dates(term):
     later_days = [meeting.day for meeting in term.meetings("Art") if meeting.start == 9 * 60]
     assert later_days == [day for day in term.mondays if day >= term.day]
     assert f"now meets Mon 9:00–10:00, {term.day:%B %-d} to " in text
+
+
+def test_the_holiday_suggests_the_date_of_its_classes(term):
+    term.request("Art", "Mo We 8-9")
+    for words in ("release Art --faculty 1 --reason ill", "change Art --when 9-10", "room move Small --reason leak"):
+        assert f"did you mean {term.day}?" in term.run(*words.split(), "--on", HOLIDAY, status=1)
+
+
+def test_separate_dates_are_not_listed_under_another_weekday(term):
+    day = f"{term.day:%B %-d}"
+    text = term.request("Talks", f"{FIRST} 9-10; {term.day} 9-10")
+    assert f"January 5, 9:00–10:00; {day}, 9:00–10:00" in text
+    assert describe(term.booking("Talks")) == f"January 5 and {day}, 9:00–10:00"
+
+    term.request("Art", "Mo 8-9")
+    art = term.booking("Art")
+    times = art.calendar.days(FIRST, FIRST) | art.calendar.days(term.day, term.day)
+    text = meetings_in_words(art.dated_times(times & Times.of(art.hours)), ENGLISH)
+    assert text == f"January 5, 8:00–9:00; {day}, 8:00–9:00"
+
+    days = [term.day - timedelta(weeks=weeks) for weeks in (2, 1)]
+    term.request("Club", "; ".join(f"{each} 11-12" for each in (*days, HOLIDAY)))
+    assert "February 16, 11:00–12:00" in describe(term.booking("Club"))
 
 
 def test_calendars_expand_to_the_real_meetings(term):
