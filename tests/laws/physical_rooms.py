@@ -137,7 +137,9 @@ class RoomHistory:
         is_exact = self._read_meetings() == redate(self.meetings)
         self._require(is_exact, "an exchange does not move exactly the weekly meetings")
         # A meeting that was moved into the room of a neighboring week is regular again, and must keep that room.
-        self.moved_by_hand = redate(self.moved_by_hand)
+        moves = redate(self.moved_by_hand)
+        self.moved_by_hand.clear()  # `undoable` refers to this dictionary
+        self.moved_by_hand.update(moves)
         for room in sorted({closure.room for closure in self.closures}):
             self._probe(room)
         return True
