@@ -139,7 +139,7 @@ def _from_allocations(placed):
         for placement in row.get("placements", ()):
             for period in placement["times"] if placement["room"] else ():
                 for hours in period["hours"]:
-                    yield from _expand_stored_weeks(hours, period.get("weeks"), placement["room"])
+                    yield from _expand_exact_weeks(hours, period.get("weeks"), placement["room"])
 
 
 def _from_feed(history, kind, name):
@@ -166,9 +166,8 @@ def _expand_real_weeks(hours, weeks, room, placed):
         yield from (meetings & placed if weeks else ()) or meetings
 
 
-def _expand_stored_weeks(hours, weeks, room):
-    spans = [WITHOUT_EXCHANGES.span_of(*time) for time in _times_in_weeks(hours.title(), weeks or [""])]
-    return {(*meeting, room) for meeting in Campus.current.calendar.meetings_in(spans)}
+def _expand_exact_weeks(hours, weeks, room):
+    return {(*time, room) for time in _times_in_weeks(hours.title(), weeks or [""])}
 
 
 def _times_in_weeks(hours, weeks):
