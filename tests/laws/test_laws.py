@@ -24,7 +24,7 @@ from tests.unit.ops.command import json_lines
 UNFIXED = sorted(SAVED.glob("unfixed/*.jsonl"))
 EXAM_SEEDS = (*range(20), 21)
 SPELLING_SEEDS = range(15)
-TAKEN_DATE_SEEDS = range(10, 22)
+TAKEN_DATE_SEEDS = range(10, 30)
 EXCHANGE_SEEDS = range(10)
 
 
