@@ -128,6 +128,9 @@ def _summary(copy):
     summary["the read model's _catalogs"] = list(summary["the read model's _catalogs"])
     summary["the read model's _rows_by_correction"] = _without_empty(copy.history._rows_by_correction)
     summary["the read model's wishes"] = list(copy.history.wishes), copy.history.wishes._open_term_index_by_value
+    # Readers fill this cache, so compare what it returns.
+    revisions = {row: copy.history.revision_seqs(row) for row in sorted(copy.history.versions)}
+    summary["the read model's _revisions_by_row"] = revisions
     del summary["the read model's terms"]  # compared by attribute
     del summary["the read model's _name_index"]  # a cache that readers fill; test_name_index compares it with a scan
     for term in copy.history.terms.values():
