@@ -10,9 +10,11 @@ from icalendar import Calendar
 
 from ops.services.calendars.calendar_files import render_feed_calendar
 from ops.services.calendars.calendar_sections import PERSON, select_feed_sections
+from projections.rooms.directory.events import ErasureOrdered
 from projections.rooms.history.columns import CONFIRMED
 from projections.rooms.queries.day_events import events_on
 from tests.laws.campus import TERM, run_command
+from tests.unit.ops.services.erasure.rewriting import rewrite
 from tests.web.imported_campus import opened_imported_campus
 from tests.web.student_campus import parse
 
@@ -238,3 +240,12 @@ def test_grid_and_list_are_not_mistaken_for_each_other(office):
     assert "import it with --grid" in run_command("import", "grid.csv", "--yes").stderr
     assert "import it as a list" in run_command("import", "exams.csv", "--grid", "--yes").stderr
     assert office.campus.history.seq == seq
+
+
+def test_erasure_reaches_an_exam_that_names_the_instructor_of_a_lab(office):
+    import_classes(office, ART, "90001,ART 1,A,20,Fr 14-16,,,R1,Bo Zhang,bo@example.edu,,Drawing")
+    import_grid(office)
+    assert grid_bookings(office)["ART 1 A"].requirements.accounts == ("ada@example.edu",)
+    order = ErasureOrdered("bo@example.edu", ("Bo Zhang",))
+    batches = rewrite(office.campus.driver.batches, office.campus.history.seq + 1, order)
+    assert not any(b"Zhang" in batch.data for batch in batches)

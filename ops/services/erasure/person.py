@@ -122,7 +122,9 @@ class PersonEraser:
             return text
         # An earlier erasure of the person may have missed this spelling.
         is_left_over = sum(account.endswith(PSEUDONYM_SUFFIX) for account in accounts) > text.count(ERASED_TEXT)
-        may_be_own = booking.number in self._own_bookings or is_left_over or not (accounts or earlier)
+        # An exam copies all names from its class, but only the accounts of those who teach the lecture.
+        is_own = not self._own_bookings.isdisjoint((booking.number, booking.requirements.class_booking or None))
+        may_be_own = is_own or is_left_over or not (accounts or earlier)
         if may_be_own and any(map(self._mentions.is_person, names)):
             self._own_bookings.add(booking.number)
             return ";".join(
