@@ -199,6 +199,9 @@ class Client(Log):
         spread: bool = False,
         week_numbers: str | date | None = None,
         encoding: str | None = None,
+        grid: bool = False,
+        leave_out: Sequence[str] = (),
+        include: Sequence[str] = (),
     ) -> ImportResult:
         """Import a term's whole list, as rows or the path of a file. With `plan`, only preview the results.
 
@@ -207,14 +210,14 @@ class Client(Log):
         A row that conflicts with a change by hand becomes a question, unless `replace` lets it override the change.
         Unless `keep_rooms` is given, a new list keeps the rooms that its file names, and others do as before.
         A CSV file that is not Unicode needs an `encoding`, such as "windows-1252".
+        With `grid`, the file is an exam grid or a make-up day, and `leave_out` and `include` choose its classes.
         """
         arguments = dict(locals())
         if encoding is None:  # 0.11.0 refuses this argument
             del arguments["encoding"]
-        if not force:  # likewise
-            del arguments["force"]
-        if not replace:  # likewise
-            del arguments["replace"]
+        for name in ("force", "replace", "grid", "leave_out", "include"):  # likewise
+            if not arguments[name]:
+                del arguments[name]
         if keep_rooms is None:  # and this value
             del arguments["keep_rooms"]
         if release_limit is not None:

@@ -57,7 +57,7 @@ def test_new_file_keeps_its_rooms(api, writer, tmp_path, front_end, options):
     assert (len(booked_classes(writer)), writer.last_seq()) == (1 if options else 2, seq)
 
 
-def test_grid_books_the_exams_of_the_classes(api, writer):
+def test_grid_books_the_exams_of_the_classes(api, writer, tmp_path):
     writer.send_list([row("Art", "Mo 8-10"), row("Gym", "Mo 10-12"), row("Law", "Tu 8-10")])
     path = f"/terms/{writer.term}/sections?grid=true&leave_out=gym"
     grid = b"Days,From,Date,Start,End\nMWF,8:00,2026-10-17,9:00,11:00\n"
@@ -71,5 +71,13 @@ def test_grid_books_the_exams_of_the_classes(api, writer):
     assert "left out by choice: Gym 01" in result["notes"]
     meetings = writer.call("GET", f"/meetings?term={writer.term}&program=Art&whole_term=true")["meetings"]
     assert [each.get("class_event") for each in meetings] == [None, "exam"]
+    day = writer.call("GET", f"/day?term={writer.term}&room={meetings[1]['room']}&date=2026-10-17")
+    assert [each["class_event"] for each in day["classes"]] == ["exam"]
+    system = StudentSystem(writer, tmp_path / "grid.csv")
+    system.file.write_bytes(grid)
+    assert system.send_file("url", grid=True, include=["gym"], leave_out=["law"], plan=True) == {
+        "Art 01": "unchanged",
+        "Gym 01": "new",
+    }
     api.run("undo-import", result["import_id"], "--yes")
     assert booked_classes(writer) == [["Art 01"], ["Gym 01"], ["Law 01"]]

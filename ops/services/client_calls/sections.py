@@ -33,6 +33,9 @@ class ImportCall(msgspec.Struct):
     spread: bool = False
     week_numbers: str | None = None
     encoding: str | None = None
+    grid: bool = False
+    leave_out: tuple[str, ...] = ()
+    include: tuple[str, ...] = ()
 
     def to_sections(self) -> SectionsToImport:
         fields = {name: getattr(self, name) for name in self.__struct_fields__ if name in SectionsToImport._fields}

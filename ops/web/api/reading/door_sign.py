@@ -15,7 +15,7 @@ from ops.services.timetable import UnknownName, resolve_room
 from ops.web.api.endpoints import Endpoint, Name
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import invalid_field_error, not_found_error
-from ops.web.api.reading.common_parameters import DisplayName, TermState, select_term
+from ops.web.api.reading.common_parameters import ClassEvent, DisplayName, TermState, select_term
 from ops.web.views.booking_limits import terms_being_prepared
 from ops.web.views.building_rooms import find_building_rooms
 from ops.web.views.now_and_next import LOOK_AHEAD, coming_days, now_and_next, slot_start_s
@@ -55,6 +55,7 @@ class DayMeeting(Struct, omit_defaults=True, kw_only=True):
     seats: Annotated[int | None, Meta(description="The enrollment on that date; omitted if none was given.")] = None
     title: Annotated[str | None, Meta(description="The detail `title`; omitted if there is none.")] = None
     display_name: DisplayName = ""
+    class_event: ClassEvent = ""
 
 
 class Day(Struct):
@@ -235,6 +236,7 @@ def _build_day_meeting(history: RequestHistory, term: str, meeting: DatedMeeting
         seats=requirements.seats_on(meeting.day) or None,
         title=requirements.title or None,
         display_name=section.name,
+        class_event=requirements.class_event,
     )
 
 

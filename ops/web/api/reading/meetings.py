@@ -19,6 +19,7 @@ from ops.web.api.problems import ApiError, invalid_field_error, not_found_error
 from ops.web.api.reading.common_parameters import (
     LIMIT_DEFAULT,
     AsOf,
+    ClassEvent,
     Details,
     DisplayName,
     Limit,
@@ -77,7 +78,7 @@ class MeetingRow(Struct, omit_defaults=True, kw_only=True):
     dates: str | None
     details: Details = None
     display_name: DisplayName = ""
-    class_event: Annotated[str, Meta(description="`exam` or `make_up`, if a grid booked it for its class.")] = ""
+    class_event: ClassEvent = ""
 
 
 class MeetingPage(Struct):
