@@ -1,5 +1,6 @@
 """Read a grid: the table that gives the classes of each weekday and start their exam, or a make-up day."""
 
+import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from datetime import date
@@ -31,6 +32,7 @@ _EXAM_WORDS: Final = frozenset(("exam", "exams", "examination", "final", "examen
 _COURSE_TITLES: Final = frozenset(
     ("course", "subject", "section", "crn", "curso", "asignatura", "materia", "grupo", "seccion", "nrc")
 )
+_PATTERN_SEPARATOR: Final = re.compile(r"[,;]|\bor?\b", re.IGNORECASE)
 _MINUTES_A_DAY: Final = 24 * 60
 
 
@@ -189,7 +191,8 @@ class _GridRowParser:
         self._columns = columns
         self._calendar = calendar
         # The parser learns the language of the days from the text before each time range.
-        self._day_parser = MeetingTimeParser((f"{self._cell(row, _DAYS)} 9-10" for row in rows), titles)
+        day_texts = [f"{pattern} 9-10" for row in rows for pattern in self._day_patterns(row)]
+        self._day_parser = MeetingTimeParser(day_texts, titles)
         self._time_parser = MeetingTimeParser(map(self._exam_time_text, rows), titles)
         dates = [self._cell(row, _DATE) for row in rows]
         dates += [self._cell(row, _DAYS) for row in rows if self._names_missed_day(row)]
@@ -217,9 +220,17 @@ class _GridRowParser:
 
     def _weekdays(self, row: Row) -> frozenset[int]:
         cell = self._cell(row, _DAYS)
-        if any(map(str.isdigit, cell)) or not (weekdays := self._day_parser.days_in(cell)):
+        weekdays = set[int]()
+        if not any(map(str.isdigit, cell)):
+            for pattern in self._day_patterns(row):
+                weekdays.update(self._day_parser.days_in(pattern))
+        if not weekdays:
             raise TimeParseError("grid_days", cell)
         return frozenset(weekdays)
+
+    def _day_patterns(self, row: Row) -> list[str]:
+        """A row may be for several patterns, as in `MWF, MW or WF`."""
+        return [pattern for pattern in _PATTERN_SEPARATOR.split(self._cell(row, _DAYS)) if pattern.strip()]
 
     def _earliest_start(self, row: Row) -> int:
         if not (cell := self._cell(row, _FROM)):

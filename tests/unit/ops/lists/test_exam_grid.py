@@ -23,6 +23,9 @@ def read(text):
         HEADER + "Mo We Fr,8:30,2025-12-08,7:30,10:15\nTu Th,13:15,2025-12-09,13:30,16:15\n",
         HEADER + "MWF,8:30 am,12/08/2025,7:30 AM,10:15 AM\nTR,1:15 p.m.,12/09/2025,1:30,4:15 pm\n",
         HEADER + "M W F,0830,Dec 8,0730,1015\nTTh,1315,Dec 9,1330,1615\n",
+        HEADER + '"MWF, MW or WF",8:30,2025-12-08,7:30,10:15\nT or Th,13:15,2025-12-09,13:30,16:15\n',
+        HEADER + '"M,W,F",8:30,2025-12-08,7:30,10:15\n"T, R",13:15,2025-12-09,13:30,16:15\n',
+        "Días;Desde;Fecha;Inicio;Fin\nL,Mi,V;8:30;08/12/2025;7:30;10:15\nMa,J;13:15;09/12/2025;13:30;16:15\n",
         "Días;Desde;Fecha;Inicio;Fin\nLu Mi Vi;8:30;08/12/2025;7:30;10:15\nMa Ju;13:15;09/12/2025;13:30;16:15\n",
         "Final exams,,,,\nClass days,Class time,Exam day,Exam date,Exam time\n"
         "MWF,8:30-9:20 am,Monday,December 8,7:30-10:15 am\nTR,1:15-2:30 pm,Tuesday,December 9,1:30-4:15 pm\n"
