@@ -3,7 +3,7 @@
 from ops.text.dates import meeting_in_words
 from ops.text.translations import Translations
 from projections.rooms.domain.requested_dates import is_single_date
-from projections.rooms.domain.requirements import CLASS_LINK_DETAILS, NamedTexts
+from projections.rooms.domain.requirements import CLASS_LINK_DETAILS, NamedTexts, Requirements
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RequestHistory
 
@@ -18,6 +18,12 @@ def class_link_in_words(booking: Booking, translate: Translations) -> str:
     if (meeting := requirements.replaced_meeting) is not None:
         phrases.append(translate("class_link.replaces", when=meeting_in_words(meeting, translate)))
     return " · ".join(phrases)
+
+
+def labelled_name(name: str, requirements: Requirements, translate: Translations) -> str:
+    """Return a phrase such as `Exam for MAT 101 01` if a grid made the booking, which has the name of its class."""
+    event = requirements.class_event
+    return translate(f"class_link.{event}", name=name) if event else name
 
 
 def details_in_words(booking: Booking, details: NamedTexts, translate: Translations) -> dict[str, str]:

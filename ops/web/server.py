@@ -22,6 +22,7 @@ from starlette.websockets import WebSocket, WebSocketDisconnect
 
 from nodes.process.version import version
 from ops.config.time_zone import is_zone_unknown, zone_name
+from ops.text.class_links import labelled_name
 from ops.text.dates import date_range_with_year_in_words, timestamp_in_words
 from ops.text.term_labels import term_label
 from ops.text.translations import (
@@ -210,6 +211,7 @@ def render_template(request: Request, template: str, status: int = 200, **values
         "moment": format_date_and_time,
         "date_and_minute": partial(timestamp_in_words, translate=texts),
         "dated_range": partial(date_range_with_year_in_words, translate=texts),
+        "labelled_name": partial(labelled_name, translate=texts),
         "term_label": partial(term_label, translate=texts),
         "zone": zone_name(),
         "new_form_id": uuid4,

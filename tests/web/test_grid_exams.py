@@ -137,6 +137,7 @@ def test_exam_is_labelled_and_follows_a_renamed_class_without_crn(office):
     office.change("ART", "--name", "ART 7 Z", week=1)
     assert office.week_of("ART 7 Z") == ["Mo 8"]
     assert "Exam for ART 1 A" in parse(office.get("/semana", grupo="ART 7 Z", fecha=MONDAY)).text("main")
+    assert "Exam for ART 1 A" in parse(office.get("/buscar", q="Drawing")).text("main")
     feed = render_feed_calendar(select_feed_sections(office.campus.history, PERSON, "ada@example.edu"), "Ada")
     summaries = {str(event["summary"]) for event in Calendar.from_ical(feed.content).walk("VEVENT")}
     assert "Examen / Exam · ART 1 A: Drawing" in summaries

@@ -43,6 +43,8 @@ def test_classes_are_left_out_by_words_and_by_boxes(site, term, import_list, vis
     expect(page.locator('a[href$="/deshacer"]')).to_be_visible()
     rows = site.rows("allocations", "--term", term)
     assert sorted(row["program"] for row in rows if "class_event" in row["details"]) == ["Art", "Law"]
+    page.goto(f"/solicitudes?periodo={term}")
+    expect(page.get_by_role("link", name="Examen de Art A")).to_be_visible()
 
     page.goto(f"/pedir/examenes?periodo={term}")
     upload(GRID)

@@ -13,6 +13,7 @@ from ops.services.calendars.class_bookings import (
     open_announcements,
 )
 from ops.services.calendars.class_keys import PublishedClass, classes_of_booking
+from ops.text.class_links import labelled_name
 from ops.text.dates import date_in_words, meetings_in_words
 from ops.text.meeting_notes import change_in_words
 from ops.text.meeting_times import time_range_in_words
@@ -196,7 +197,8 @@ def _describe_class(context: ScheduleContext, booking: Booking) -> FoundClass:
     title = " / ".join(each for each in titles if each not in ("", booking.name))
     if booking.term.name != context.term and not is_year(context.terms.history, booking.term.name):
         title = " · ".join(filter(None, (title, booking.term.name)))
-    return FoundClass(booking.full_name, title, _class_url(context, booking), lines, day)
+    name = labelled_name(booking.full_name, booking.requirements, translate)
+    return FoundClass(name, title, _class_url(context, booking), lines, day)
 
 
 def _next_meetings(context: ScheduleContext, booking: Booking) -> dict[date, list[MeetingLine]]:

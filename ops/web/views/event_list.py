@@ -32,7 +32,8 @@ def build_event_list(meetings: Sequence[ScheduledMeeting], terms: VisibleTerms, 
     for parts in (*coming, *ended)[:EVENTS_SHOWN]:
         name = parts[0].name
         for block in terms.builder(term).build_course_day_blocks(parts):
-            # An exam's label is only its title, such as "Resit".
-            rows.append(block if block.label == name else block._replace(label=f"{block.label} · {name}"))
+            # Unless a grid booked it, an exam's label is only its title, such as "Resit".
+            has_name = block.label == name or bool(parts[0].requirements.class_event)
+            rows.append(block if has_name else block._replace(label=f"{block.label} · {name}"))
     rows.sort(key=lambda block: (block.start, block.end))
     return EventList(rows, len(events) - len(rows))

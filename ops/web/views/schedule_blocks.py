@@ -10,6 +10,7 @@ from itertools import pairwise
 from typing import Final, NamedTuple
 
 from es.text_cache import text_cache
+from ops.text.class_links import labelled_name
 from ops.text.meeting_notes import change_in_words
 from ops.text.meeting_times import time_range_in_words, weeks_in_words
 from ops.text.places import place_in_words, split_place
@@ -263,7 +264,7 @@ class BlockBuilder:
         requirements, translate = meeting.requirements, self.translate
         label, title = meeting.name, "" if requirements.title == meeting.program else requirements.title
         if requirements.class_event == EXAM:
-            label = translate("class_link.exam", name=label)
+            label = labelled_name(label, requirements, translate)
         elif meeting.is_single_date and title and not requirements.class_event:
             label, title = title, label
         details = [meeting.room.id if meeting.room and meeting.room != row_room else "", title]
