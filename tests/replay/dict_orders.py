@@ -57,6 +57,7 @@ UNORDERED = {
     "QuotaUsage._faculties",
     "QuotaUsage.pairs",
     "RequestColumns._active_row_by_transaction",
+    "RequestColumns._revisions_by_row",
     "RequestColumns._rows_by_account",
     "RequestColumns._rows_by_correction",
     "SessionTable._keys_by_scope",
