@@ -9,6 +9,9 @@ from tests.laws.exceptions.table import allows
 from tests.laws.story import UNDOS
 from tests.laws.timetable import DETAILS, PEOPLE, ROOM, SIZE, TIME, partners_of, week_of
 
+EXAM_WEEKS = 3
+"""A row with at most this many weeks counts as an exam."""
+
 
 @allows("effect", "a feature that a move has waived stays waived")
 def _(case):
@@ -64,6 +67,16 @@ def _(case):
         if row.get("Room") and (row["Room"] not in rooms or SEATS[row["Room"]] < case.class_size):
             return True
     return False
+
+
+@allows("effect", "a meeting that was enlarged by hand stays out of a named room that is too small")
+def _(case):
+    named = {row["Room"] for row in case.rows if row.get("Room")}
+    if case.aspect != ROOM or SIZE not in case.edited_aspects or not named:
+        return False
+    elsewhere = [each for each in case.change.coming(case.after) if named.isdisjoint(each.rooms)]
+    seats = max(SEATS[room] for room in named)
+    return elsewhere and all(each.rooms and each.size > seats and each in case.before for each in elsewhere)
 
 
 @allows("effect", "a room that was named before rooms were kept moves no booking")
@@ -148,12 +161,32 @@ def _(case):
     skips_section=True,
 )
 def _(case):
-    old, new = ({time for row in rows for time in times_of_row(row)} for rows in (case.former_rows, case.rows))
-    fewer, more = sorted(len({week_of(day) for day, _, _ in times}) for times in (old, new))
-    shares_meeting = any(each.overlaps(*time) for each in case.before for time in new)
-    return (
-        "--release-missing" not in case.options and fewer == 1 < more and shares_meeting and case.after == case.before
-    )
+    if "--release-missing" in case.options or case.after != case.before:
+        return False
+    for section in case.sections:  # the members of a cross-listed class share a conflict
+        rows = case.listed_rows(section)
+        fewer, more = sorted(map(_weeks_of, (case.story.rows.get(section, ()), rows)), key=len)
+        is_one_week = len(fewer) == 1 < len(more)
+        is_like_exam = len(fewer) <= EXAM_WEEKS < len(more) and len(fewer & more) == 1
+        booked = [each for each in case.change.before if each.section == section]
+        shares_meeting = any(each.overlaps(*time) for each in booked for row in rows for time in times_of_row(row))
+        if (is_one_week or is_like_exam) and shares_meeting:
+            return True
+    return False
+
+
+@allows("effect", "without --release-missing, a class stays beside one week at other times, which may be its exam")
+def _(case):
+    if "--release-missing" in case.options or case.aspect != TIME:
+        return False
+    is_like_exam = len(_weeks_of(case.rows)) == 1 and len(_weeks_of(case.former_rows)) > EXAM_WEEKS
+    old, new = ({each.time for each in case.change.coming(side)} for side in (case.before, case.after))
+    wanted = case.change.wanted_times(case.rows)
+    return is_like_exam and old.isdisjoint(wanted) and new == old | wanted
+
+
+def _weeks_of(rows):
+    return {week_of(day) for row in rows for day, _, _ in times_of_row(row)}
 
 
 @allows("effect conflict", "without --release-missing, a move among several parts is unclear")

@@ -1,9 +1,9 @@
 """Find the booking that each row of a list stands for. What cannot be paired with certainty is left alone."""
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import replace
-from itertools import product
+from itertools import chain, product
 
 from projections.rooms.domain.meeting_times import hours_overlap, is_weekly
 from projections.rooms.domain.origin import MEANS_WEEKS
@@ -72,7 +72,8 @@ class RowPairing:
         self._outside_list = [each for each in bookings if each.is_active and not self.is_from_this_list(each)]
         self._pool = PairingPool(rows, may_change)
         self.absent_members: dict[TermBooking, list[Section]] = {}
-        self.faculty_ids = {faculty_id for row in rows for faculty_id, _ in sections_of(row)}
+        self._listed_sections = {section for row in rows for section in sections_of(row)}
+        self.faculty_ids = {faculty_id for faculty_id, _ in self._listed_sections}
         self.paired = self._pool.paired
         """The bookings that have been matched to a row."""
 
@@ -96,14 +97,36 @@ class RowPairing:
     def mark_rows_beside_missing_bookings(self, overlaps: PairTest) -> None:
         """Leave it to a person if a new row would meet at the same time as a booking that its section keeps.
 
-        A class that is cut to one week cannot be told from an exam in one of its meetings.
+        A class that is cut to one week cannot be told from an exam in one of its meetings. Each member of a
+        cross-listed class counts on its own.
         """
-        unpaired = _with_origins(self._pool.open_bookings(self._active))
-        staying = [each for each in unpaired if not all(map(self._is_complete, sections_of(each)))]
-        for rows, bookings in self._pool.group_by_key(staying, lambda item: (*sections_of(item), room_kind(item))):
-            for row in rows:
-                if overlapped := [booking for booking in bookings if overlaps(row, booking)]:
-                    self._pool.mark_unclear([row], overlapped)
+        rows = [row for row in self._rows if row.booking is None and not row.candidates]
+        staying = defaultdict[Hashable, list[tuple[Section, TermBooking]]](list)
+        for booking in _with_origins(self._active) if rows else ():
+            if booking not in self.paired and not all(map(self._is_complete, sections_of(booking))):
+                for faculty_id, name in sections_of(booking):
+                    staying[name, room_kind(booking)].append(((faculty_id, name), booking))
+        if not staying:
+            return
+        ids = RowIds(self._rows, self._active)
+        for row in rows:
+            # A row that replaces bookings is new only for the sections that join its class.
+            booked_names = {name for booking in row.former for name in booking.names}
+            new_names = [name for name in row.names if name not in booked_names]
+            overlapped = []
+            for section, booking in chain.from_iterable(staying[name, room_kind(row)] for name in new_names):
+                if self._has_section(row, section, booking, ids) and overlaps(row, booking):
+                    overlapped.append(booking)
+            if overlapped:
+                self._pool.mark_unclear([row], list(dict.fromkeys(overlapped)))
+
+    def _has_section(self, row: ListRow, section: Section, booking: TermBooking, ids: RowIds) -> bool:
+        """Return whether a row with the name of a booking's section is that section, possibly in another faculty."""
+        if section in sections_of(row):
+            return True
+        has_left_faculty = section[0] in self.faculty_ids and section not in self._listed_sections
+        has_other_id = row.names[0] == booking.names[0] and ids.are_different_sections(row, booking)
+        return has_left_faculty and not has_other_id
 
     def find_returning_rows(self, withdrawn: Iterable[TermBooking]) -> dict[int, list[TermBooking]]:
         """Return, by the index of an unpaired row, the request that was withdrawn when the row last left the list."""
