@@ -260,6 +260,8 @@ class Generator:
             dated = with_dates(row, row["Dates"], omitted_days, first_day)
             if dated["Dates"] and self.sends_dated_rows:
                 dated_rows.append(dated)
+        # Below a dated row, a row without a date on the same weekday is refused, because it may mean that date.
+        dated_rows.sort(key=lambda row: bool(row["Dates"]))
         return dated_rows or [row | {"Dates": ""} for row in rows]
 
     def _exam_list(self, story):

@@ -84,10 +84,11 @@ def last_list_decides(change):
         outcome = run_command(*campus.dates_command(story.holidays, story.calendar.exchanges))
         assert outcome.status == 0, outcome
     change.action.run()
+    irregular_weeks = {section: change.irregular_weeks(section) for section in listed.sections}
 
     def comparable(timetable):
         meetings = [each for each in change.coming(timetable) if each.day not in story.holidays]
-        meetings = [each for each in meetings if week_of(each.day) not in story.edits.irregular_weeks(each.section)]
+        meetings = [each for each in meetings if week_of(each.day) not in irregular_weeks.get(each.section, ())]
         meetings = [each for each in meetings if not change.is_after_last_day(each.section, each.day)]
         return [each._replace(rooms=(), details=()) for each in meetings if each.section in listed.sections]
 

@@ -299,7 +299,7 @@ class Change:
         in_breaks = {time for time in times_in_breaks(rows, story.holidays) if time[0] > story.today}
         wrong_times |= {time for time in in_breaks if (section, time) not in self._times_after}
         found = set()
-        if {week_of(day) for day, _, _ in wrong_times} - story.edits.irregular_weeks(section):
+        if {week_of(day) for day, _, _ in wrong_times} - self.irregular_weeks(section):
             found.add(TIME)
         meetings = [each for each in meetings if each.time in wanted]
         is_alone = partners_of({section}, self.coming(self.after)) == {section}
@@ -324,6 +324,11 @@ class Change:
                 absent = set()
             found.update(_deviations_at_one_time(own_rows, own_meetings, absent, is_alone, keeps_rooms))
         return found
+
+    def irregular_weeks(self, section):
+        """A section that joins a cross-listed class gets the cancelled and moved meetings of that class."""
+        members = partners_of({section}, self.coming(self.after))
+        return set().union(*map(self.story.edits.irregular_weeks, members))
 
     def is_after_last_day(self, section, day):
         """Return whether a class still has the last day that was set by hand, and ends before `day`."""

@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 from tests.laws.calls import make_call
 from tests.laws.campus import LAST_DAY, NEW_VERSION, TERM, run_command
-from tests.laws.course_list import CourseList, changed_aspects, overlap, times_of, weekly_hours_of
+from tests.laws.course_list import CourseList, changed_aspects, overlap, times_in_breaks, times_of, weekly_hours_of
 from tests.laws.timetable import ASPECTS, DETAILS, EXAM, PEOPLE, ROOM, SIZE, TIME, differences, section_of
 
 REASON, JSON = ("--reason", "test"), ("-o", "json")
@@ -110,6 +110,9 @@ class UseCases:
         for section, rows in listed.sections.items():
             former_rows = story.rows.get(section)
             aspects[section] = changed_aspects(former_rows, rows, story.today) if former_rows else set(ASPECTS)
+            # A range that omits its past meetings may be left with only holidays, and then asks for those.
+            if times_in_breaks(rows, story.holidays) - times_in_breaks(former_rows or (), story.holidays):
+                aspects[section] |= set(ASPECTS)
             new_options = set(listed.options) ^ set(story.options.get(section, ()))
             if new_options & {"--keep-rooms", "--apart"}:
                 aspects[section] |= {ROOM}

@@ -3,7 +3,7 @@
 from tests.laws.edits import HOURS
 from tests.laws.exceptions.table import allows
 from tests.laws.free_rooms import WITH_COMPUTERS, free_rooms
-from tests.laws.timetable import ROOM, TIME
+from tests.laws.timetable import ROOM, SIZE, TIME, partners_of
 
 
 @allows("effect conflict last_list", "an edited field keeps its value")
@@ -30,6 +30,17 @@ def _(case):
         return False  # the row must match that meeting
     has_edited_times = any(fact.aspect in (TIME, HOURS) for fact, _ in case.edits)
     return "--replace" in case.options and case.rows[1:] and has_edited_times and not case.shares_room
+
+
+@allows("edits", "a section that leaves its cross-listed class for other times leaves the enrollment to that class")
+def _(case):
+    if case.aspect != SIZE:
+        return False
+    old, new = (case.change.coming(side) for side in (case.before, case.after))
+    has_other_times = not any(one.overlaps(*other.time) for one in old for other in new)
+    is_kept = any(case.subject._replace(section=partner) in case.change.facts_after for partner in case.partners)
+    has_left = partners_of({case.section}, case.change.coming(case.change.after)) < {case.section, *case.partners}
+    return has_other_times and has_left and is_kept
 
 
 @allows("edits", "a class leaves a room that no longer suits it, or is taken at its new times")
