@@ -84,15 +84,17 @@ class ListedMeetings:
     def coming(self, *items: Item) -> Meetings:
         return frozenset().union(*(self._meetings(item, self._since) for item in items))
 
+    def times(self, item: Item, since: str = "") -> Times:
+        return remaining_meetings(item.origin.times, item.request.requirements, self._calendar, since)
+
     def later_weeks(self, meetings: Meetings) -> set[int]:
         """Leave out this week, in which a class's old or new weekday may be over."""
         return weeks_of(meetings) - {self._this_week}
 
     def _meetings(self, item: Item, since: str) -> Meetings:
-        current = item.request.requirements
-        key = item.origin.times, current.term_start, since
+        key = item.origin.times, item.request.requirements.term_start, since
         if key not in self._cache:
-            self._cache[key] = _split(remaining_meetings(item.origin.times, current, self._calendar, since))
+            self._cache[key] = _split(self.times(item, since))
         return self._cache[key]
 
 

@@ -300,6 +300,7 @@ class ListComparison:
             is_unchanged=self._merger.is_unchanged,
             has_values=self._merger.booking_matches_row,
             may_change=self._may_change,
+            exact_times=self._meetings.times,
             is_complete=lambda section: options.releases_missing and self._coverage.covers_section(section),
             coming_meetings=self._meetings.coming,
         )

@@ -49,7 +49,7 @@ class Regrouping:
     """Set `booking`, `classmates`, `former` or `candidates` in the rows that no certain rule has paired.
 
     `is_complete` tests whether the list has all rows of a section. `absent_members` gets the sections that the rows of
-    each cross-listed class lack.
+    each cross-listed class lack. `exact_times` returns an item's meetings, which may begin or end within a week.
     """
 
     def __init__(
@@ -58,10 +58,12 @@ class Regrouping:
         ids: RowIds,
         may_change: Callable[[ListRow, TermBooking], bool],
         is_complete: Callable[[Section], bool],
+        exact_times: Callable[[_Item], Times],
     ) -> None:
         self._ids = ids
         self._may_change = may_change
         self._is_complete = is_complete
+        self._exact_times = exact_times
         self._listed = {section for row in all_rows for section in sections_of(row)}
         self._faculty_ids = {faculty_id for faculty_id, _ in self._listed}
         # An interrupted import has requested some parts of a replacement already.
@@ -210,7 +212,8 @@ class Regrouping:
         return is_at_usual_hours and not _meetings(booking) - _meetings(row)
 
     def _meetings_without_partner(self, item: _Item) -> Times:
-        return _meetings(item) - _meetings(self._partners[item]) if item in self._partners else _meetings(item)
+        meetings = self._exact_times(item)
+        return meetings - self._exact_times(self._partners[item]) if item in self._partners else meetings
 
     def _link_moved_rows(self, section: Section, pairs: Sequence[_Pair]) -> None:
         """Link a section's rows at new times with its bookings that have no row yet."""

@@ -7,6 +7,7 @@ from itertools import chain, product
 
 from projections.rooms.domain.meeting_times import hours_overlap, is_weekly
 from projections.rooms.domain.origin import MEANS_WEEKS
+from projections.rooms.domain.periods import Times
 from projections.rooms.planning.matching.changed_meanings import (
     have_same_hours,
 )
@@ -44,8 +45,8 @@ class RowPairing:
 
     `is_own` tests whether the list may change a booking.
     `is_unchanged` tests whether a row equals a booking's last import, `has_values` whether it equals the booking as it
-    is now, and `may_change` whether a row with other times may still mean the booking. `is_complete` and
-    `absent_members` are as in `Regrouping`.
+    is now, and `may_change` whether a row with other times may still mean the booking. `is_complete`,
+    `exact_times` and `absent_members` are as in `Regrouping`.
     """
 
     def __init__(
@@ -56,6 +57,7 @@ class RowPairing:
         is_unchanged: PairTest,
         has_values: PairTest,
         may_change: PairTest,
+        exact_times: Callable[[Item], Times],
         is_complete: Callable[[Section], bool] = lambda _section: False,
         coming_meetings: Callable[[Item], Hashable] = lambda _item: None,
     ) -> None:
@@ -63,6 +65,7 @@ class RowPairing:
         self.is_from_this_list = is_own
         self._is_unchanged = is_unchanged
         self._booking_matches_row = has_values
+        self._exact_times = exact_times
         self._is_complete = is_complete
         self._coming_meetings = coming_meetings
         self._own = [booking for booking in bookings if self.is_from_this_list(booking)]
@@ -135,7 +138,9 @@ class RowPairing:
         rows = [replace(row) for row in self._pool.open_rows()]
         tests = self._is_unchanged, self._booking_matches_row, self._pool.may_change
         # A withdrawn request has no room that an absent part or member could lose.
-        pairing = RowPairing(rows, latest, self.is_from_this_list, *tests, is_complete=lambda _section: True)
+        pairing = RowPairing(
+            rows, latest, self.is_from_this_list, *tests, self._exact_times, is_complete=lambda _section: True
+        )
         pairing.paired.update(self.paired)
         pairing.run()
         pairing._pair_despite_unstated_fields(latest)
@@ -185,7 +190,7 @@ class RowPairing:
                 continue  # a denied row may take the room of an equal section that has left
             if any(is_renamed(row, booking, has_stable_id=True) for row, booking in pairs):
                 tests = self._is_unchanged, self._booking_matches_row, self._pool.may_change
-                RowPairing(rows, bookings, self.is_from_this_list, *tests, self._is_complete).run()
+                RowPairing(rows, bookings, self.is_from_this_list, *tests, self._exact_times, self._is_complete).run()
                 self._pool.remove_paired(rows)
 
     def _mark_reused_crns(self) -> None:
@@ -227,7 +232,7 @@ class RowPairing:
         unpaired = pool.open_bookings([*bookings, *also_regrouped])
         self._pair_by_id(bookings, ids, includes_row_numbers=False)
         if unpaired:
-            regrouping = Regrouping(self._rows, ids, pool.may_change, self._is_complete)
+            regrouping = Regrouping(self._rows, ids, pool.may_change, self._is_complete, self._exact_times)
             regrouping.run(rows, unpaired)
             self.absent_members |= regrouping.absent_members
             pool.remove_paired(rows)
