@@ -20,7 +20,6 @@ def draw_exchange(random, mondays, last_saturday):
 
 class ExchangeGenerator(Generator):
     step_count = 14
-    sends_dated_rows = True
 
     def __init__(self, seed):
         super().__init__(seed)

@@ -52,8 +52,6 @@ KINDS = ("import_list", *(kind for weights in WEIGHTS_BY_FEATURE.values() for ki
 
 class Generator:
     step_count = 16
-    sends_dated_rows = False
-    """If not, rows that have a spelling are omitted. The laws cannot yet judge a list with dated and weekly rows."""
 
     def __init__(self, seed):
         self.random = random = Random(seed)
@@ -258,7 +256,7 @@ class Generator:
                 dated_rows.append(row)
                 continue
             dated = with_dates(row, row["Dates"], omitted_days, first_day)
-            if dated["Dates"] and self.sends_dated_rows:
+            if dated["Dates"]:
                 dated_rows.append(dated)
         # Below a dated row, a row without a date on the same weekday is refused, because it may mean that date.
         dated_rows.sort(key=lambda row: bool(row["Dates"]))
