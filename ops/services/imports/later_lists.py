@@ -45,7 +45,9 @@ def match_list(read: Callable[[ReadOptions], ListReadings], options: ReadOptions
 
 
 def _is_mostly_outside_term(parsed_file: RequestImport) -> bool:
-    outside_count = sum(any(error.code == "not_in_term" for error in row.reasons) for row in parsed_file.skipped_rows)
+    outside_count = 0
+    for row in parsed_file.skipped_rows:
+        outside_count += any(error.code == "not_in_term" for error in row.reasons)
     return outside_count > len(parsed_file.requests)
 
 

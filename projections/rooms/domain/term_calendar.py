@@ -244,7 +244,7 @@ class TermCalendar:
         """Convert meetings from their dates' own weeks and weekdays to the stored ones, or back. Order is not kept."""
         spans = list(spans)
         for dates in self.exchanges:
-            one, other = ((day.weekday(), 1 << self.week_of(day) - 1) for day in dates)
+            one, other = map(self._usual_place, dates)
             exchanged = []
             for start, end, weeks in spans:
                 for (weekday, week), (new_weekday, new_week) in ((one, other), (other, one)):
@@ -370,6 +370,10 @@ class TermCalendar:
         start = self.week_one_start
         return start + timedelta(days=(weekday - start.weekday()) % len(DAYS), weeks=week - 1)
 
+    def _usual_place(self, day: date) -> tuple[int, Weeks]:
+        """Return a date's weekday and week, ignoring exchanges."""
+        return day.weekday(), 1 << self.week_of(day) - 1
+
     def _exchange_times(self, times: Times) -> Times:
         return Times.of_spans(self.exchange_spans(times.spans)) if self.exchanges else times
 
@@ -377,7 +381,7 @@ class TermCalendar:
         """Like `exchange_spans`, for whole days."""
         weeks = list(weeks_by_day)
         for dates in self.exchanges:
-            places = [(day.weekday(), 1 << self.week_of(day) - 1) for day in dates]
+            places = [self._usual_place(day) for day in dates]
             if sum(bool(weeks[weekday] & week) for weekday, week in places) == 1:
                 for weekday, week in places:
                     weeks[weekday] ^= week
