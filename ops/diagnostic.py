@@ -63,7 +63,6 @@ TERMINAL_TEMPLATES: Final[Mapping[str, str]] = {
     ),
     "type": "type {a}: {b}",
     "left_out": "type {a}: left out",
-    "departments": "a room has at most {a} departments of up to {b} characters: dropped {c}",
     "labels": "a room has at most {a} labels of up to {b} characters: dropped {c}",
     "no_seats": "capacity unknown: used only for requests that do not specify seats",
     "numbers": "room {a} is in several buildings: every room's name begins with its building",

@@ -110,15 +110,15 @@ class BulkHistory:
         rooms = (
             *(room for building in "ABCDEFG" for room in classrooms(building + "{}")),
             *(room._replace(kind="lab") for room in classrooms("L{}")),
-            *classrooms("K{}", kept_for=FACULTIES),
+            *classrooms("K{}", kept_for=FACULTIES, departments=names("Department {}")),
             Room("Hall", "classroom", "E", 240, parts=names("E{}")),
         )
         yield commands.OpenTerm("open", TERM, rooms + classrooms("R{}") + classrooms("X{}"), OPERATOR)
         pauses = tuple((day(12, weekday), day(12, weekday), f"Holiday {weekday}") for weekday in MEMBERS)
         yield commands.SetTermDates("dates", TERM, OPERATOR, day(1), day(self._weeks), pauses)
-        mistaken = tuple((day(13, weekday), day(13, weekday), "Mistake") for weekday in MEMBERS)
+        mistaken = tuple((day(13, weekday), day(13, weekday), "Mistake", day(14, weekday + 1)) for weekday in MEMBERS)
         yield commands.SetTermDates("add breaks", TERM, OPERATOR, pauses=mistaken)
-        yield commands.SetTermDates("drop breaks", TERM, OPERATOR, drops=tuple(first for first, _, _ in mistaken))
+        yield commands.SetTermDates("drop breaks", TERM, OPERATOR, drops=tuple(first for first, *_ in mistaken))
         yield commands.SetTermRules(
             "rules",
             TERM,

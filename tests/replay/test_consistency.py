@@ -15,6 +15,7 @@ from projections.rooms.state.write_model import WriteModel
 from tests.replay.closure_history import ClosureHistory
 from tests.replay.coverage import CONSTANTS, REQUIRED, constant_fields, dicts_in
 from tests.replay.dict_orders import ORDERED, UNORDERED, key_orders
+from tests.replay.exchanged_day_history import ExchangedDayHistory
 from tests.replay.generated_history import GeneratedHistory
 from tests.replay.history_checks import check_every_operation, check_long_history
 from tests.replay.people_history import PeopleHistory
@@ -26,6 +27,8 @@ LONG_SEEDS = (6, 22, 28, 29, 38)
 LONG_OPERATIONS = 250
 CLOSURE_SEEDS = (0, 1)
 CLOSURE_STEPS = 24
+EXCHANGE_SEEDS = (0, 1)
+EXCHANGE_STEPS = 24
 RELEASE_SEEDS = (0, 1, 2)
 RELEASE_STEPS = 34
 PEOPLE_SEEDS = (0, 1)
@@ -36,6 +39,7 @@ PEOPLE_STEPS = 20
 def coverages(check_once):
     short = [check_once(check_every_operation, GeneratedHistory, seed, OPERATIONS) for seed in SEEDS]
     short += [check_once(check_every_operation, ClosureHistory, seed, CLOSURE_STEPS) for seed in CLOSURE_SEEDS]
+    short += [check_once(check_every_operation, ExchangedDayHistory, seed, EXCHANGE_STEPS) for seed in EXCHANGE_SEEDS]
     short += [check_once(check_long_history, ReleaseHistory, seed, RELEASE_STEPS, 1) for seed in RELEASE_SEEDS]
     short += [check_once(check_long_history, PeopleHistory, seed, PEOPLE_STEPS, 1) for seed in PEOPLE_SEEDS]
     return short + [check_once(check_long_history, GeneratedHistory, seed, LONG_OPERATIONS) for seed in LONG_SEEDS]
@@ -54,6 +58,11 @@ def test_a17_snapshots_of_a_long_history_agree_with_its_replay(seed, check_once)
 @pytest.mark.seeds(*CLOSURE_SEEDS)
 def test_a17_all_copies_agree_after_every_change_of_overlapping_closures(seed, check_once):
     check_once(check_every_operation, ClosureHistory, seed, CLOSURE_STEPS)
+
+
+@pytest.mark.seeds(*EXCHANGE_SEEDS)
+def test_a17_all_copies_agree_after_every_exchange_of_days(seed, check_once):
+    check_once(check_every_operation, ExchangedDayHistory, seed, EXCHANGE_STEPS)
 
 
 @pytest.mark.seeds(*RELEASE_SEEDS)
