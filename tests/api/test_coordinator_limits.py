@@ -81,6 +81,9 @@ FOR_OPERATORS = {
     "import for both faculties": Attempt(
         "POST", "/pedir/lista", "periodo={term}", SECTIONS + "1,Law,10,Fr 12-14\n2,Law,10,Fr 12-14"
     ),
+    "import an exam grid": Attempt(
+        "POST", "/pedir/examenes", "periodo={term}", "Days,From,Date,Start,End\nMo,8:00,2026-12-10,15:00,17:00"
+    ),
     "import rooms": Attempt("POST", "/periodos/lista", "periodo={term}", "Room,Seats\nA-1,30\nA-2,40\nA-3,60\nB-1,10"),
     "send an operator's rooms": Attempt("POST", "/periodos/lista/{rooms_key}"),
     "edit a room": Attempt("POST", "/aulas/editar?periodo={term}&aula=A-1", "puestos=35"),
