@@ -116,7 +116,7 @@ class BulkHistory:
         yield commands.OpenTerm("open", TERM, rooms + classrooms("R{}") + classrooms("X{}"), OPERATOR)
         pauses = tuple((day(12, weekday), day(12, weekday), f"Holiday {weekday}") for weekday in MEMBERS)
         yield commands.SetTermDates("dates", TERM, OPERATOR, day(1), day(self._weeks), pauses)
-        mistaken = tuple((day(13, weekday), day(13, weekday), "Mistake", day(14, weekday + 1)) for weekday in MEMBERS)
+        mistaken = tuple((day(13, weekday), day(13, weekday), "Mistake", day(11, weekday + 1)) for weekday in MEMBERS)
         yield commands.SetTermDates("add breaks", TERM, OPERATOR, pauses=mistaken)
         yield commands.SetTermDates("drop breaks", TERM, OPERATOR, drops=tuple(first for first, *_ in mistaken))
         yield commands.SetTermRules(
